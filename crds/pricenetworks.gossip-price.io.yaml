@@ -3349,6 +3349,59 @@ spec:
                           && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <= 86400)'
                         message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m, or in
                           whole seconds
+                    thresholds:
+                      type: array
+                      description: Other values of `deviation` and `heartbeat` for some pairs. If several
+                        entries give a pair the same setting, the last applies. A standby needs the same
+                        entries.
+                      maxItems: 256
+                      items:
+                        type: object
+                        description: The deviation and heartbeat of some of a pusher's pairs.
+                        properties:
+                          pairs:
+                            type: array
+                            description: Pairs to which this entry applies. The pusher warns of one that
+                              it does not update.
+                            minItems: 1
+                            maxItems: 1024
+                            items:
+                              type: string
+                              description: A pair name such as ETH-USD, spelled the same for all members
+                                and sources.
+                              pattern: ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$
+                              maxLength: 25
+                          deviation:
+                            type: string
+                            description: Deviation of these pairs. Defaults to the pusher's.
+                            maxLength: 100
+                            x-kubernetes-validations:
+                            - rule: self.matches('^(100|[0-9]{1,2}([.][0-9]{1,2})?)%$')
+                              message: must be a percentage from 0% to 100% with at most two decimals,
+                                such as 0.5%
+                          heartbeat:
+                            x-kubernetes-int-or-string: true
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            description: Heartbeat of these pairs, from 1s to 24h. Defaults to the pusher's.
+                            pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?)$
+                            minimum: 1
+                            maximum: 86400
+                            minLength: 1
+                            maxLength: 21
+                            x-kubernetes-validations:
+                            - rule: 'type(self) in [int] || (self.endsWith(''d'') ? self == ''1d'' : self.endsWith(''h'')
+                                || self.endsWith(''m'') || self.endsWith(''s'') ? duration(self) >= duration(''1s'')
+                                && duration(self) <= duration(''24h'') : int(self) >= 1 && int(self) <=
+                                86400)'
+                              message: must be from 1s to 24h, as a duration such as 30s, 10m or 1h30m,
+                                or in whole seconds
+                        required:
+                        - pairs
+                        x-kubernetes-validations:
+                        - rule: has(self.deviation) || has(self.heartbeat)
+                          message: set deviation, heartbeat or both for these pairs
                     standby:
                       x-kubernetes-int-or-string: true
                       anyOf:
@@ -3488,6 +3541,9 @@ spec:
                   - rule: '!has(self.handoversOnly) || !self.handoversOnly || !(has(self.standby) || has(self.largeMoveMaxFee)
                       || (has(self.pairs) && size(self.pairs) > 0))'
                     message: a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee
+                  - rule: '!has(self.handoversOnly) || !self.handoversOnly || !has(self.thresholds) ||
+                      size(self.thresholds) == 0'
+                    message: a pusher with handoversOnly sends no prices; remove thresholds
                 x-kubernetes-validations:
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.walletSecret) || !has(b.walletSecret)
                     || a.walletSecret.name != b.walletSecret.name || a.walletSecret.key != b.walletSecret.key

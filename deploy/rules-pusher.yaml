@@ -30,7 +30,8 @@ groups:
       description: Fund the wallet, or the contract's price will become stale. The pusher logs the address.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePusherPoor.md
   - alert: GossipPriceContractOld
-    expr: max by (job, pair) (gossip_price_push_price_age_seconds) > on (job) group_left () max by (job)
+    expr: max by (job, pair) (gossip_price_push_price_age_seconds) > max by (job, pair) (gossip_price_push_pair_age_max_seconds)
+      or max by (job, pair) (gossip_price_push_price_age_seconds) > on (job) group_left () max by (job)
       (gossip_price_push_price_age_max_seconds) or NaN * max without (alertname, alertstate, severity,
       network_job) (ALERTS{alertname="GossipPriceContractOld",alertstate="firing"}) and on (job) gossip_price_push_problem
       == 1 unless on (job, pair) gossip_price_push_price_age_seconds >= 0 or NaN * max without (alertname,
@@ -42,7 +43,8 @@ groups:
       network_job: '{{ reReplaceAll "^(.+)-pusher.*" "$1" $labels.job }}'
     annotations:
       summary: '{{ if eq $value $value }}The contract''s price for {{ $labels.pair }} is {{ $value | humanizeDuration
-        }} old.{{ else }}A contract''s price is older than the pusher''s maximum age.{{ end }}'
+        }} old.{{ else }}A contract''s price is older than the pusher''s maximum age for that pair.{{
+        end }}'
       description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
       runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractOld.md
   - alert: GossipPriceContractFrozen

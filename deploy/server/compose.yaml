@@ -5,7 +5,7 @@
 # and these variables into .env:
 #
 #   FEE_MAX          the most that `deploy` and the pusher pay per gas, in gwei
-#   PUSH_OPTIONS     further options of the pusher, such as --deviation 1 --heartbeat 6h
+#   PUSH_OPTIONS     further options of the pusher, such as --heartbeat 6h --deviation ETH-USD=1
 #   PEER_ADDRESS     where the server accepts other members
 #   HTTP_ADDRESS     where it serves the node's API and dashboard
 #   PUSHER_ADDRESS   where it serves the pusher's status

@@ -35,6 +35,8 @@ ALERTS = {
 }
 #: With a heartbeat of ten minutes and rounds of 15 s.
 AGE_MAX_S = 1230
+#: Heartbeats of single pairs, which make their maximum age shorter or longer than that.
+HEARTBEATS = ({}, {PAIR: 60}, {OTHER: 3600}, {PAIR: 3600, OTHER: 3600}, {PAIR: 3600, OTHER: 60})
 
 
 def fund(world, pusher, updates):
@@ -47,9 +49,9 @@ def remove_pair(world, pusher):
     world.run(pusher, 4, 1)
 
 
-def start(world):
+def start(world, **policy):
     world.prove(3000)
-    pusher = world.start()
+    pusher = world.start(**policy)
     world.run(pusher, 3, 1)
     return PushLoop(pusher, 5, str, lambda: world.now)
 
@@ -88,15 +90,16 @@ def client():
 def test_generated_states_fail_the_url_for_the_reasons_of_their_alerts(client, tmp_path):
     tests = []
     seen = set()
+    old_counts = set()
     for seed in range(40):
         rng = random.Random(seed)  # noqa: S311  # seeded
         with closing(PushWorld((OTHER, PAIR), version=rng.choice((1, 2, 3, 3, 3)))) as world:
-            loop = start(world)
+            loop = start(world, pair_heartbeats_s=HEARTBEATS[seed % len(HEARTBEATS)])
             disturb(world, loop.pusher, rng)
             with serve_status(loop, 0) as port:
                 response = client.get(f"http://127.0.0.1:{port}/readyz?alerts")
                 metrics = client.get(f"http://127.0.0.1:{port}/metrics").text
-        reasons = [one["reason"] for one in response.json()["alerts"]]
+        reasons = {one["reason"]: one["detail"] for one in response.json()["alerts"]}
         assert response.status_code == (503 if reasons else 200)
         alerts = {ALERTS.get(reason, "PusherFailing") for reason in reasons}
         seen |= alerts or {"none"}
@@ -108,10 +111,21 @@ def test_generated_states_fail_the_url_for_the_reasons_of_their_alerts(client, t
                 for name in alerts
             ],
         }
-        test = {"name": f"seed {seed}", "interval": "1m", "promql_expr_test": [firing]}
+        old = {
+            "expr": 'group by (pair) (ALERTS{alertname="GossipPriceContractOld"})',
+            "eval_time": "12m",
+            "exp_samples": [
+                {"labels": format_labels({"pair": pair}), "value": 1}
+                for pair in (OTHER, PAIR)
+                if pair in reasons.get("old_price", "")
+            ],
+        }
+        old_counts.add(len(old["exp_samples"]))
+        test = {"name": f"seed {seed}", "interval": "1m", "promql_expr_test": [firing, old]}
         tests.append(test | {"input_series": list(list_series(metrics))})
 
     assert seen == {"none", "PusherFailing", *ALERTS.values()}
+    assert old_counts == {0, 1, 2}
     file = tmp_path / "pusher.test"
     rules = ROOT / "deploy" / "rules-pusher.yaml"
     file.write_text(json.dumps({"rule_files": [str(rules)], "tests": tests}))

@@ -177,7 +177,8 @@ class Server:
 
     def push_every_round(self) -> None:
         """Shorten the heartbeat, so that a test need not wait for the price to move."""
-        self.run("""echo 'PUSH_OPTIONS="--heartbeat 5s"' >> .env; docker compose up --detach""")
+        setting = 'PUSH_OPTIONS="--deviation 1 --heartbeat ETH-USD=5s"'
+        self.run(f"echo '{setting}' >> .env; docker compose up --detach")
 
     def wait_for_status(self, *phrases: str) -> None:
         def find_missing() -> list[str]:

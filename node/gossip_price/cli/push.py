@@ -5,10 +5,11 @@ from __future__ import annotations
 import argparse
 import logging
 import sys
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from decimal import Decimal, DecimalException
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from gossip_price.cli.chain_options import (
     FAILED,
@@ -46,6 +47,13 @@ _DEVIATION_BP: Final = 50
 _HEARTBEAT_S: Final = 3600
 
 
+class Threshold(NamedTuple):
+    """One `--deviation` or `--heartbeat`. Without `pairs`, it is the default for all pairs."""
+
+    pairs: Sequence[str]
+    value: int
+
+
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     add_wallet(parser)
@@ -70,18 +78,22 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--deviation",
-        type=parse_percent,
-        default=_DEVIATION_BP,
-        metavar="PERCENT",
-        help="update a price when it differs from the contract's by this percentage (default: 0.5)",
+        action="append",
+        type=partial(_parse_threshold, parse_percent),
+        default=[],
+        metavar="[PAIR,…=]PERCENT",
+        help="update a price when it differs from the contract's by this percentage; a value"
+        " without pairs applies to the pairs that have none of their own (repeatable; default:"
+        " 0.5)",
     )
     parser.add_argument(
         "--heartbeat",
-        type=parse_duration_option,
-        default=_HEARTBEAT_S,
-        metavar="DURATION",
+        action="append",
+        type=partial(_parse_threshold, parse_duration_option),
+        default=[],
+        metavar="[PAIR,…=]DURATION",
         help="also update a price that has not moved, once the network's is this much newer than"
-        " the contract's (default: 1h)",
+        " the contract's; pairs are named as in --deviation (repeatable; default: 1h)",
     )
     parser.add_argument(
         "--large-move-fee-max",
@@ -182,12 +194,14 @@ def run(options: argparse.Namespace) -> int:
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
     """Raise ValueError if the options contradict each other."""
+    deviation_bp, pair_deviations_bp = _resolve_thresholds(options.deviation, _DEVIATION_BP)
+    heartbeat_s, pair_heartbeats_s = _resolve_thresholds(options.heartbeat, _HEARTBEAT_S)
     large_bp = options.large_move
     fee_max = options.large_move_fee_max
     price_options = {
         "--pairs": options.pairs,
-        "--deviation": options.deviation != _DEVIATION_BP,
-        "--heartbeat": options.heartbeat != _HEARTBEAT_S,
+        "--deviation": deviation_bp != _DEVIATION_BP or pair_deviations_bp,
+        "--heartbeat": heartbeat_s != _HEARTBEAT_S or pair_heartbeats_s,
         "--standby": options.standby,
         "--large-move": large_bp is not None,
         "--large-move-fee-max": fee_max,
@@ -203,13 +217,26 @@ def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
             f"--large-move-fee-max: expected more than --fee-max ({options.fee_max / GWEI:g} gwei)"
         )
     return UpdatePolicy(
-        options.deviation,
-        options.heartbeat,
-        options.standby,
-        large_bp or LARGE_MOVE_BP,
-        fee_max,
-        options.handovers_only,
+        deviation_bp=deviation_bp,
+        heartbeat_s=heartbeat_s,
+        standby_s=options.standby,
+        large_move_bp=large_bp or LARGE_MOVE_BP,
+        large_move_fee_max=fee_max,
+        handovers_only=options.handovers_only,
+        pair_deviations_bp=pair_deviations_bp,
+        pair_heartbeats_s=pair_heartbeats_s,
     )
+
+
+def _resolve_thresholds(given: Sequence[Threshold], default: int) -> tuple[int, dict[str, int]]:
+    """Return the default value and each named pair's. Of repeated values, the last applies."""
+    by_pair: dict[str, int] = {}
+    for pairs, value in given:
+        if pairs:
+            by_pair.update(dict.fromkeys(pairs, value))
+        else:
+            default = value
+    return default, by_pair
 
 
 def _dry_run(pusher: Pusher) -> int:
@@ -228,6 +255,18 @@ def _dry_run(pusher: Pusher) -> int:
     for reason, detail in problems.items():
         print(f"gossip-price push: {reason}: {detail}", file=sys.stderr)
     return FAILED if problems else SUCCESS
+
+
+def _parse_threshold(parse_value: Callable[[str], int], text: str) -> Threshold:
+    """Parse `VALUE` or `PAIR,…=VALUE`. Raises ArgumentTypeError."""
+    pairs, separator, value = text.partition("=")
+    if not separator:
+        return Threshold((), parse_value(text))
+    if "=" in value:
+        raise argparse.ArgumentTypeError(
+            f"got {text!r}, expected one value; repeat the option for pairs with another value"
+        )
+    return Threshold(parse_pairs(pairs), parse_value(value))
 
 
 def parse_percent(text: str) -> int:

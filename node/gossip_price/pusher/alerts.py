@@ -29,11 +29,14 @@ def find_alerts(pusher: Pusher, status: Status) -> dict[str, str]:
             f" --fee-max ({int(updates)} left); fund it, or lower the limit if the chain is cheaper"
         )
 
-    age_max_s = pusher.compute_age_max()
-    ages_s = pusher.measure_ages(pusher.on_chain)
-    if old := [pair for pair, age_s in ages_s.items() if age_s > age_max_s]:
+    old = []
+    for pair, age_s in pusher.measure_ages(pusher.on_chain).items():
+        age_max_s = pusher.compute_age_max(pair)
+        if age_s > age_max_s:
+            old.append(f"{pair} (over {format_duration(age_max_s)})")
+    if old:
         alerts["old_price"] = (
-            f"the contract's price of {list_names(old)} is older than {format_duration(age_max_s)};"
-            " the pusher's log says why it was not updated"
+            f"the contract's price of {list_names(old)} is too old; the pusher's log says why it"
+            " was not updated"
         )
     return alerts

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from gossip_price.evm.calldata import hash_terms
@@ -32,6 +32,9 @@ class UpdatePolicy:
     seconds newer than the contract's. It is sent after it has been due for `standby_s` seconds.
     A move that also reaches `large_move_bp` may pay up to `large_move_fee_max` wei per gas if the
     wallet's own limit is too low. With `handovers_only`, no price is ever due.
+
+    `pair_deviations_bp` and `pair_heartbeats_s` replace the first two values for some pairs. The
+    rules for one price therefore take the result of `for_pair`.
     """
 
     deviation_bp: int
@@ -40,6 +43,23 @@ class UpdatePolicy:
     large_move_bp: int = LARGE_MOVE_BP
     large_move_fee_max: int | None = None
     handovers_only: bool = False
+    pair_deviations_bp: Mapping[str, int] = field(default_factory=dict)
+    pair_heartbeats_s: Mapping[str, int] = field(default_factory=dict)
+
+    @property
+    def longest_heartbeat_s(self) -> int:
+        """The longest heartbeat that any pair can have."""
+        return max([self.heartbeat_s, *self.pair_heartbeats_s.values()])
+
+    def for_pair(self, pair: str) -> UpdatePolicy:
+        """Return this policy with the deviation and heartbeat that apply to `pair`."""
+        if pair not in self.pair_deviations_bp and pair not in self.pair_heartbeats_s:
+            return self
+        return replace(
+            self,
+            deviation_bp=self.pair_deviations_bp.get(pair, self.deviation_bp),
+            heartbeat_s=self.pair_heartbeats_s.get(pair, self.heartbeat_s),
+        )
 
     def is_large(self, old: Answer, price: int) -> bool:
         """Return whether `price` is a large move from the contract's. A first price is not."""
@@ -131,9 +151,13 @@ def find_due(situation: Situation, policy: UpdatePolicy, status: Status) -> list
     if policy.handovers_only or ends[active] <= situation.now_s:
         return []
     _check_pair_names(situation.pairs, active, status)
+    _check_thresholds(policy, situation.wanted.pairs, status)
     _check_prices(situation, active, status)
     usable = _find_usable_epochs(situation, ends)
-    updates = (_find_update(situation, policy, usable, pair) for pair in situation.wanted.pairs)
+    updates = (
+        _find_update(situation, policy.for_pair(pair), usable, pair)
+        for pair in situation.wanted.pairs
+    )
     due = [update for update in updates if update is not None]
     return sorted(due, key=lambda update: (update.old.round, update.price.pair))
 
@@ -173,7 +197,7 @@ def is_handover_urgent(situation: Situation, policy: UpdatePolicy) -> bool:
     wanted = situation.wanted
     active = wanted.documents[0]
     return active.epoch > lineage.documents[lineage.position].epoch and any(
-        policy.is_large(situation.state.answers[pair], price.price)
+        policy.for_pair(pair).is_large(situation.state.answers[pair], price.price)
         for pair in wanted.pairs
         if (price := situation.prices.get((active.hash, pair)))
     )
@@ -208,6 +232,17 @@ def _check_pair_names(selected: Sequence[str], active: Document, status: Status)
     else:
         cause = f"epoch {active.epoch} has no pair {names}"
     status.add("unknown_pair", f"{cause}; give --pairs one of {list_names(active.listed_pairs)}")
+
+
+def _check_thresholds(policy: UpdatePolicy, pushed: Sequence[str], status: Status) -> None:
+    """Warn of thresholds that have no effect, because the name of their pair may be misspelled."""
+    named = policy.pair_deviations_bp.keys() | policy.pair_heartbeats_s.keys()
+    if unused := sorted(named.difference(pushed)):
+        status.add(
+            "unused_threshold",
+            f"a deviation or heartbeat is set for {list_names(unused)}, which this pusher does not"
+            " update; correct the name, or remove the setting",
+        )
 
 
 def _check_prices(situation: Situation, active: Document, status: Status) -> None:

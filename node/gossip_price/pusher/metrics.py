@@ -33,8 +33,15 @@ _AGE: Final = Family(
 _AGE_MAX: Final = Family(
     "gauge",
     "gossip_price_push_price_age_max_seconds",
-    "Price age above which the contract is considered stale: twice the sum of the heartbeat and"
-    " the round interval.",
+    "Age above which any price in the contract is considered stale: twice the sum of the longest"
+    " heartbeat and the round interval.",
+)
+_PAIR_AGE_MAX: Final = Family(
+    "gauge",
+    "gossip_price_push_pair_age_max_seconds",
+    "Age above which the pair's price in the contract is considered stale: twice the sum of the"
+    " pair's heartbeat and the round interval.",
+    ("pair",),
 )
 _EMPTY: Final = Family(
     "gauge",
@@ -66,7 +73,7 @@ _SPENT: Final = Family(
     "counter", "gossip_price_push_spent_ether_total", "Fees paid for mined transactions, in ether."
 )
 FAMILIES: Final = (
-    *(_AGE, _AGE_MAX, _BALANCE, _LEFT, _EMPTY),
+    *(_AGE, _AGE_MAX, _PAIR_AGE_MAX, _BALANCE, _LEFT, _EMPTY),
     *(_PROBLEM, _WARNING, _VERSION, _TRANSACTIONS, _SPENT),
 )
 
@@ -90,9 +97,11 @@ class PushMetrics(Collector):
         ages: dict[tuple[str, ...], float] = {
             (pair,): age_s for pair, age_s in pusher.measure_ages(answers).items()
         }
-        unknown = {(pair,): math.nan for pair in answers or pusher.pairs}
+        pairs = answers or pusher.pairs
+        unknown = {(pair,): math.nan for pair in pairs}
         yield _AGE.show_all(unknown | ages)
         yield _AGE_MAX.show(pusher.compute_age_max())
+        yield _PAIR_AGE_MAX.show_all({(pair,): pusher.compute_age_max(pair) for pair in pairs})
         yield _BALANCE.show(math.nan if balance is None else balance / ETHER)
         yield _LEFT.show(math.nan if balance is None else pusher.count_updates(balance))
         yield _EMPTY.show(len(answers) - len(ages) if answers else math.nan)

@@ -176,10 +176,17 @@ class Pusher:
         self.status = status
         self._log.write(status, self._mono_s())
 
-    def compute_age_max(self) -> int:
-        """Return the age in seconds above which an on-chain price is considered stale."""
+    def compute_age_max(self, pair: str | None = None) -> int:
+        """Return the age in seconds above which a pair's on-chain price is considered stale.
+
+        Without `pair`, return an age above which the price of any pair is stale.
+        """
+        if pair is None:
+            heartbeat_s = self._policy.longest_heartbeat_s
+        else:
+            heartbeat_s = self._policy.for_pair(pair).heartbeat_s
         interval = max((document.interval for document in self._wanted.documents), default=0)
-        return 2 * (self._policy.heartbeat_s + interval)
+        return 2 * (heartbeat_s + interval)
 
     def estimate_block_s(self) -> float:
         """Return the time that a block would have now, even if the chain is idle or unreachable."""

@@ -45,6 +45,7 @@ WARNINGS: Final = {
     "pair_removed": "pair_removed",
     "retired_pair_active": "retired_pair_active",
     "epochs_missing": "epochs_missing",
+    "unused_threshold": "unused_threshold",
 }
 #: How often a lasting problem or warning is logged again.
 _REPEAT_S: Final = 3600

@@ -99,6 +99,7 @@ PUSHER_VERSIONS: Final = {
     "largeMove": "0.2.0",
     "handoversOnly": "0.3.0",
     "retiredPairs": "0.3.0",
+    "thresholds": "0.7.0",
 }
 #: The first version with each preset that 0.1.0 lacks.
 PRESET_VERSIONS: Final[Mapping[str, str]] = {}

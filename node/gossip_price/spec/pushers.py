@@ -33,6 +33,7 @@ from gossip_price.spec.pods import PodPart
 PUSHERS_MAX: Final = 16
 #: Each pair is a command-line argument of the pusher.
 PUSHED_PAIRS_MAX: Final = 1024
+_THRESHOLDS_MAX: Final = 256
 #: The largest integer that every JSON client keeps exact.
 CHAIN_ID_MAX: Final = 2**53 - 1
 #: With one of these words, `<network>-pusher-<name>` could name another network's object.
@@ -69,6 +70,10 @@ LARGE_MOVE_MESSAGE: Final = "largeMove has no effect without largeMoveMaxFee; se
 HANDOVERS_MESSAGE: Final = (
     "a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee"
 )
+HANDOVERS_THRESHOLDS_MESSAGE: Final = (
+    "a pusher with handoversOnly sends no prices; remove thresholds"
+)
+EMPTY_THRESHOLD_MESSAGE: Final = "set deviation, heartbeat or both for these pairs"
 
 
 def strip_gwei(fee: str) -> str:
@@ -103,6 +108,7 @@ def _check_reference(value: object) -> object:
 _Reference = Annotated[SecretKey, BeforeValidator(_check_reference)]
 _Pairs = Annotated[tuple[Pair, ...], Listed, Field(max_length=PUSHED_PAIRS_MAX)]
 _SHORT: Final[Any] = Field(json_schema_extra={"maxLength": 100})
+_Deviation = Annotated[str, _require_format("deviation"), _SHORT]
 
 
 class WalletPart(Part):
@@ -120,6 +126,31 @@ class WalletPart(Part):
     secret_name: Name | None = Field(
         default=None, description="Name of a Secret with the files that `signer` names, if any."
     )
+
+
+class ThresholdPart(Part):
+    """The deviation and heartbeat of some of a pusher's pairs."""
+
+    pairs: Annotated[_Pairs, Field(min_length=1)] = Field(
+        description="Pairs to which this entry applies. The pusher warns of one that it does not"
+        " update."
+    )
+    deviation: _Deviation | None = Field(
+        default=None, description="Deviation of these pairs. Defaults to the pusher's."
+    )
+    heartbeat: Interval | None = Field(
+        default=None,
+        description="Heartbeat of these pairs, from 1s to 24h. Defaults to the pusher's.",
+    )
+
+    @model_validator(mode="after")
+    def _check_values(self) -> Self:
+        if self.deviation is None and self.heartbeat is None:
+            raise make_hidden_error(EMPTY_THRESHOLD_MESSAGE, is_sentence=True)
+        return self
+
+
+_Thresholds = Annotated[tuple[ThresholdPart, ...], Listed, Field(max_length=_THRESHOLDS_MAX)]
 
 
 class PusherPart(PodPart):
@@ -176,7 +207,7 @@ class PusherPart(PodPart):
         " epoch. That is all that a `PullFeed` needs. `deviation` and `heartbeat` then have no"
         " effect. Off by default.",
     )
-    deviation: Annotated[str, _require_format("deviation"), _SHORT] = Field(
+    deviation: _Deviation = Field(
         default="0.5%",
         description="A price is updated when it differs from the contract's by this percentage.",
     )
@@ -184,6 +215,11 @@ class PusherPart(PodPart):
         default=3600,
         description="A price is updated, even if it has not moved, once the network's is this much"
         " newer than the contract's. From 1s to 24h.",
+    )
+    thresholds: _Thresholds | None = Field(
+        default=None,
+        description="Other values of `deviation` and `heartbeat` for some pairs. If several entries"
+        " give a pair the same setting, the last applies. A standby needs the same entries.",
     )
     standby: Interval | None = Field(
         default=None,
@@ -237,6 +273,8 @@ class PusherPart(PodPart):
     def _check_handovers_only(self) -> Self:
         if self.handovers_only and (self.pairs or self.standby or self.large_move_max_fee):
             raise make_hidden_error(HANDOVERS_MESSAGE, is_sentence=True)
+        if self.handovers_only and self.thresholds:
+            raise make_hidden_error(HANDOVERS_THRESHOLDS_MESSAGE, is_sentence=True)
         return self
 
     @property

@@ -6,8 +6,10 @@ from typing import Final
 
 from gossip_price.spec.keys import KEY_FORMATS
 from gossip_price.spec.pushers import (
+    EMPTY_THRESHOLD_MESSAGE,
     FORMATS,
     HANDOVERS_MESSAGE,
+    HANDOVERS_THRESHOLDS_MESSAGE,
     LARGE_FEE_MESSAGE,
     LARGE_MOVE_MESSAGE,
     ONE_WALLET_MESSAGE,
@@ -52,7 +54,16 @@ PUSHER_RULES: Final[dict[str, list[Schema]]] = {
             " has(self.largeMoveMaxFee) || (has(self.pairs) && size(self.pairs) > 0))",
             "message": HANDOVERS_MESSAGE,
         },
+        {
+            "rule": "!has(self.handoversOnly) || !self.handoversOnly ||"
+            " !has(self.thresholds) || size(self.thresholds) == 0",
+            "message": HANDOVERS_THRESHOLDS_MESSAGE,
+        },
     ],
+    "pushers[].thresholds[]": [
+        {"rule": "has(self.deviation) || has(self.heartbeat)", "message": EMPTY_THRESHOLD_MESSAGE}
+    ],
+    "pushers[].thresholds[].deviation": [make_format_rule(*FORMATS["deviation"])],
     "pushers[].name": [
         {"rule": f"!self.matches('{RESERVED_PATTERN}')", "message": RESERVED_MESSAGE}
     ],

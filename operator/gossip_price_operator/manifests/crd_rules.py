@@ -267,6 +267,7 @@ RULES: Final[Mapping[str, list[Schema]]] = {
     **BACKUP_RULES,
     **PUSHER_RULES,
     **{f"pushers[].{name}": [_DURATION_RULE] for name in ("heartbeat", "standby", "pollInterval")},
+    "pushers[].thresholds[].heartbeat": [_DURATION_RULE],
 }
 NAME_RULE: Final = _rule(
     "size(self) <= 63 && self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",

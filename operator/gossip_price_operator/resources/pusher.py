@@ -126,6 +126,22 @@ def _make_wallet_options(part: PusherPart) -> list[tuple[str, str]]:
     return [("signer", str(uri)), ("signer-address", part.wallet.address)]
 
 
+def _make_threshold_options(part: PusherPart) -> list[tuple[str, object]]:
+    if part.handovers_only:
+        return []
+    options: list[tuple[str, object]] = [
+        ("deviation", part.deviation),
+        ("heartbeat", part.heartbeat),
+    ]
+    for threshold in part.thresholds or ():
+        pairs = ",".join(sorted(set(threshold.pairs)))
+        if threshold.deviation is not None:
+            options.append(("deviation", f"{pairs}={threshold.deviation}"))
+        if threshold.heartbeat is not None:
+            options.append(("heartbeat", f"{pairs}={threshold.heartbeat}"))
+    return options
+
+
 def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
     services = [names.member_api(inputs.name, index) for index in range(MEMBERS_READ)]
     services.append(names.nodes(inputs.name))  # any ready node, in case those members are down
@@ -137,8 +153,7 @@ def _make_options(inputs: Inputs, part: PusherPart) -> list[str]:
         *(("node", f"http://{name}.{inputs.namespace}.svc:{HTTP_PORT}") for name in services),
         *(("pair", pair) for pair in sorted(set(part.pairs))),
         ("retired-pairs", ",".join(sorted(set(part.retired_pairs or ()))) or None),
-        ("deviation", None if part.handovers_only else part.deviation),
-        ("heartbeat", None if part.handovers_only else part.heartbeat),
+        *_make_threshold_options(part),
         ("standby", part.standby),
         ("every", part.poll_interval),
         ("fee-max", strip_gwei(part.max_fee)),

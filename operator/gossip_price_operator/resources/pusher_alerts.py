@@ -14,6 +14,7 @@ from gossip_price_operator.resources.alerts import Alert, add_hold, while_active
 #: The problems that an outage of the network causes.
 _NETWORK_REASONS: Final = "no_prices|nodes_unavailable|stale_prices"
 _WHILE_PROBLEM: Final = "on ($by) gossip_price_push_problem{$m} == 1"
+_PRICE_AGE: Final = "max by ($by, pair) (gossip_price_push_price_age_seconds{$m})"
 
 
 def _while_unknown(metric: str, on: str = "$by") -> str:
@@ -35,9 +36,11 @@ PUSHER_ALERTS: Final = add_hold(
     ),
     Alert(
         "GossipPriceContractOld",
-        "A contract's price is older than the pusher's maximum age.",
-        "max by ($by, pair) (gossip_price_push_price_age_seconds{$m})"
-        " > on ($by) group_left () max by ($by) (gossip_price_push_price_age_max_seconds{$m})",
+        "A contract's price is older than the pusher's maximum age for that pair.",
+        f"{_PRICE_AGE} > max by ($by, pair) (gossip_price_push_pair_age_max_seconds{{$m}})"
+        # Pushers before 0.7.0 export only one maximum age, for all pairs.
+        f" or {_PRICE_AGE} > on ($by) group_left ()"
+        " max by ($by) (gossip_price_push_price_age_max_seconds{$m})",
         # Longer than the alerts that explain it.
         "10m",
         "critical",

@@ -4884,6 +4884,8 @@ spec:
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePusherPoor.md
     - alert: GossipPriceContractOld
       expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
+        > max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_pair_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
+        or max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         > on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) group_left () max by (namespace,
         app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceContractOld",alertstate="firing"})
@@ -4897,8 +4899,8 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: '{{ if eq $value $value }}The contract''s price for {{ $labels.pair }} is {{ $value |
-          humanizeDuration }} old.{{ else }}A contract''s price is older than the pusher''s maximum age.{{
-          end }}'
+          humanizeDuration }} old.{{ else }}A contract''s price is older than the pusher''s maximum age
+          for that pair.{{ end }}'
         description: Check the pusher's log for an unreachable endpoint or the reason no update was sent.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceContractOld.md
     - alert: GossipPriceContractFrozen
@@ -5239,7 +5241,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: 6033636e615db74b
+    gossip-price.io/template-hash: c3dee8e0ff438de8
 spec:
   replicas: 1
   revisionHistoryLimit: 2
@@ -5292,6 +5294,8 @@ spec:
         - --pair=ETH-USD
         - --deviation=0.25%
         - --heartbeat=3600
+        - --deviation=BTC-USD=0.1%
+        - --heartbeat=BTC-USD=1800
         - --standby=120
         - --every=5
         - --fee-max=0.5

@@ -73,7 +73,7 @@ class PushWorld:
         contract: str = CONTRACT,
         chain_id: int | None = None,
         fee_max: int = FEE_MAX,
-        **policy: int,
+        **policy: Any,
     ) -> Pusher:
         """Return a new pusher with the wallet `number`."""
         wallet = Wallet(

@@ -10,6 +10,7 @@ URL: Final = "https://rpc.example/v2/provider-token"
 #: The private key 1 and its well-known address.
 KEY: Final = "0" * 63 + "1"
 WALLET: Final = "0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf"
+_THRESHOLD: Final = {"pairs": ["USDC-USD"], "deviation": "0.1%", "heartbeat": "24h"}
 
 
 def make_pusher(name: str = "base", secret: str | None = None, **fields: Any) -> dict[str, Any]:
@@ -53,6 +54,14 @@ REJECTED: Final = [
     _with("sends no prices", handoversOnly=True, pairs=["ETH-USD"]),
     _with("sends no prices", handoversOnly=True, standby="1m"),
     _with("sends no prices", handoversOnly=True, largeMoveMaxFee="500gwei"),
+    _with("remove thresholds", handoversOnly=True, thresholds=[_THRESHOLD]),
+    _with("deviation, heartbeat or both", thresholds=[{"pairs": ["ETH-USD"]}]),
+    _with("thresholds[0].pairs", thresholds=[{"deviation": "1%"}]),
+    _with("thresholds[0].pairs", thresholds=[_THRESHOLD | {"pairs": []}]),
+    _with("thresholds[0].pairs[0]", thresholds=[_THRESHOLD | {"pairs": ["A-B=1"]}]),
+    _with("such as 0.5%", thresholds=[_THRESHOLD | {"deviation": "0.1"}]),
+    _with("thresholds[0].heartbeat", thresholds=[_THRESHOLD | {"heartbeat": "25h"}]),
+    _with("256", thresholds=257 * [_THRESHOLD]),
     _with("retiredPairs[0]", retiredPairs=["--dry-run"]),
     _with("deviation", deviation=1),
     _with("chainId", chainId=0),
@@ -83,6 +92,9 @@ ACCEPTED: Final = [
     [make_pusher(deviation="100%", maxFee="20 gwei", heartbeat="24h", pairs=["A1-B1", "A1-B1"])],
     [make_pusher(maxFee="9 gwei", largeMoveMaxFee="10.5 gwei", largeMove="0.01%")],
     [make_pusher(handoversOnly=True, pairs=[], retiredPairs=["A1-B1"])],
+    [make_pusher(handoversOnly=True, thresholds=[])],
+    [make_pusher(thresholds=256 * [_THRESHOLD])],
+    [make_pusher(thresholds=[{"pairs": ["A1-B1", "A1-B1"], "deviation": "0%"}])],
     [make_pusher(handoversOnly=False, pairs=["A1-B1"], retiredPairs=["A1-B1"])],
     [make_pusher(contract=CONTRACT.replace("F", "f", 1))],  # only the operator checks the checksum
     [make_pusher(f"p{number}") for number in range(16)],

@@ -702,6 +702,18 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             ({"pair": "ETH-USD"},),
         ),
         Case(
+            "each pair by its own heartbeat",
+            {
+                ("push_price_age_seconds", "a", 'pair="ETH-USD"'): "9000+60x10",
+                ("push_pair_age_max_seconds", "a", 'pair="ETH-USD"'): "8400x10",
+                ("push_price_age_seconds", "a", 'pair="USDC-USD"'): "9000+60x10",
+                ("push_pair_age_max_seconds", "a", 'pair="USDC-USD"'): "174000x10",
+                ("push_price_age_max_seconds", "a", ""): "174000x10",
+            },
+            10,
+            ({"pair": "ETH-USD"},),
+        ),
+        Case(
             "within the maximum age",
             {
                 ("push_price_age_seconds", "a", 'pair="ETH-USD"'): "3600+60x10",

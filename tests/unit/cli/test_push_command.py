@@ -123,6 +123,15 @@ def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
             " --large-move 5 --large-move-fee-max 500",
             "remove --pairs, --deviation, --heartbeat, --standby, --large-move, --large-move-fee",
         ),
+        (
+            "--chain URL --handovers-only --deviation ETH-USD=0.5 --heartbeat ETH-USD=1h",
+            "remove --deviation, --heartbeat",
+        ),
+        ("--chain URL --deviation ETH-USD=1,BTC-USD=2", "repeat the option"),
+        ("--chain URL --deviation ETH=1", "expected pairs such as"),
+        ("--chain URL --deviation =1", "expected pairs such as"),
+        ("--chain URL --deviation ETH-USD=", "invalid percentage"),
+        ("--chain URL --heartbeat ETH-USD=1%", "--heartbeat: got '1%'"),
         ("--chain URL --contract URL", "expected an address"),
         ("--chain URL --key URL", "--key: No such file"),
         ("--chain-file URL", "--chain-file: No such file"),
@@ -147,6 +156,18 @@ def test_handovers_only_and_retired_pairs_reach_the_pusher(
     dry_run("--chain", endpoint.url, "--handovers-only", "--retired-pairs", "btc-usd,SOL-USD")
     assert spy.call_args.args[3].handovers_only
     assert spy.call_args.kwargs["retired_pairs"] == ["BTC-USD", "SOL-USD"]
+
+
+def test_threshold_without_pairs_is_the_default_wherever_it_stands(
+    dry_run: Push, endpoint: Endpoint, monkeypatch
+) -> None:
+    endpoint.status = 401
+    monkeypatch.setattr(push, "Pusher", spy := Mock(wraps=push.Pusher))
+    deviations = "--deviation 9 --dev=usdc-usd,DAI-USD=0.1% --deviation 2 --deviation DAI-USD=0"
+    dry_run("--chain", endpoint.url, *deviations.split(), "--heartbeat", "NAV-USD=2d")
+    policy = spy.call_args.args[3]
+    assert (policy.deviation_bp, policy.pair_deviations_bp) == (200, {"USDC-USD": 10, "DAI-USD": 0})
+    assert (policy.heartbeat_s, policy.pair_heartbeats_s) == (3600, {"NAV-USD": 172_800})
 
 
 def test_request_is_repeated_once_after_a_disconnect(endpoint: Endpoint) -> None:

@@ -108,6 +108,7 @@ def test_metrics_from_start_to_outage(world: PushWorld) -> None:
     world.run(pusher, seconds=990)
     assert measure(loop, "price_age_seconds", pair=PAIR) == 1000
     assert measure(loop, "price_age_max_seconds") == 2 * (600 + 15)
+    assert measure(loop, "pair_age_max_seconds", pair=PAIR) == 2 * (600 + 15)
 
 
 def test_routes(world: PushWorld) -> None:

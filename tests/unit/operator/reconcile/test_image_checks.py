@@ -307,6 +307,20 @@ async def test_pusher_of_version_0_2_0_is_left_unchanged(
     assert option in container["args"]
 
 
+async def test_pusher_without_thresholds_keeps_its_settings_until_its_image_is_newer() -> None:
+    cluster = await start(NEW, {"pushers": [make_pusher(image=OLD)]})
+    cluster.old_version = "0.6.0"
+    fields = {"deviation": "2%", "thresholds": [{"pairs": ["ETH-USD"], "deviation": "0.1%"}]}
+    await change(cluster, pushers=[make_pusher(image=OLD, **fields)])
+    assert list_restarts(cluster) == []
+    ready = cluster.conditions["PushersReady"]
+    assert (ready["status"], ready["reason"]) == ("False", "SettingsUnsupported")
+    assert "does not support thresholds;" in ready["message"]
+    await change(cluster, pushers=[make_pusher(image=NEW, **fields)])
+    (container,) = cluster.server.objects[k.POD, f"{PUSHER}-pod"]["spec"]["containers"]
+    assert {"--deviation=2%", "--deviation=ETH-USD=0.1%"} <= set(container["args"])
+
+
 async def test_any_later_option_is_withheld_from_an_older_pusher(monkeypatch) -> None:
     monkeypatch.setitem(PUSHER_VERSIONS, "standby", "0.2.0")
     cluster = await start(NEW, {"pushers": [make_pusher(image=OLD)]})

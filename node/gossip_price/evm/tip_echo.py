@@ -2,6 +2,9 @@
 
 Besu suggests the median tip of its last 100 blocks, which on a quiet chain is the wallet's own. A
 wallet that once paid a high gas price as its tip would otherwise be told to pay it for ever.
+
+A tip that the endpoint already suggested before the gas price called for it is kept. `deploy` or an
+earlier pusher may have caused it, but the validators may just as well require it.
 """
 
 from __future__ import annotations
@@ -11,8 +14,6 @@ from typing import Final
 from gossip_price.evm.fees import Market
 
 _TIPS_MAX: Final = 256
-#: The wei to which the base fee sinks on a quiet chain.
-_QUIET_BASE_FEE: Final = 7
 
 
 class TipEcho:
@@ -28,8 +29,6 @@ class TipEcho:
             return market
         suggested = self._suggestions.get(market.tip, market.tip)
         needed = market.gas_price - market.base_fee
-        if needed == suggested == market.tip and market.base_fee <= _QUIET_BASE_FEE:
-            suggested = 0  # `deploy` or an earlier pusher may have paid this gas price
         if needed > suggested:
             self._suggestions[needed] = suggested
             if len(self._suggestions) > _TIPS_MAX:

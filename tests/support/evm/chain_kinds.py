@@ -66,12 +66,33 @@ class BesuMinimum(MinimumPrice):
         return prices
 
 
+class BesuRequiredTip(SteadyChain):
+    """Validators require the suggested tip. The gas price shows it only after legacy senders."""
+
+    def set_up(self):
+        self.base_fee = self.random.choice([0, 7])
+        self.tip = self.chain.tip = int(self.draw(0.001, 0.5) * FEE_MAX)
+        self.is_legacy = self.has_legacy_sender = False
+        self.chain.overrides["eth_gasPrice"] = lambda _: hex(
+            self.base_fee + self.tip if self.has_legacy_sender else 1000
+        )
+
+    def move_fees(self):
+        if self.happens(once_in=20):
+            self.has_legacy_sender = not self.has_legacy_sender
+
+
 class CosmosMinimum(MinimumPrice):
-    """The endpoint rejects a lower price."""
+    """The endpoint accepts a lower price that is never mined, or else it rejects that price."""
+
+    def set_up(self):
+        super().set_up()
+        self.is_rejecting = self.happens(once_in=2)
 
     def check_and_send(self, send, raw):
         fields = decode_transaction(raw)
-        if min(fields["maxPriorityFeePerGas"], fields["maxFeePerGas"] - self.base_fee) < self.tip:
+        tip = min(fields["maxPriorityFeePerGas"], fields["maxFeePerGas"] - self.base_fee)
+        if self.is_rejecting and tip < self.tip:
             raise RpcError("provided fee < minimum global fee: insufficient fee")
         return super().check_and_send(send, raw)
 
@@ -135,6 +156,7 @@ class ZkSync(SteadyChain):
 
 KINDS = {
     "Besu with a minimum": BesuMinimum,
+    "Besu with a required tip": BesuRequiredTip,
     "Cosmos EVM with a minimum": CosmosMinimum,
     "free gas": FreeGas,
     "idle Orbit chain": IdleOrbit,

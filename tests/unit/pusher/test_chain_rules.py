@@ -112,7 +112,7 @@ def test_unreachable_minimum_is_reported_with_its_cause(make_due, minimum, balan
 
 
 @pytest.mark.parametrize(
-    ("tip", "paid"), [(0, [20, 20, 9, 1, 0]), (2, [20, 20, 9, 2, 2]), (20, [20, 20, 9, 1, 0])]
+    ("tip", "paid"), [(0, [20, 20, 9, 1, 0]), (2, [20, 20, 9, 2, 2]), (20, [20, 20, 20, 20, 20])]
 )
 def test_fallen_gas_price_is_not_paid_again_as_the_suggested_tip(make_due, tip, paid) -> None:
     world = make_due(0, tip=tip)

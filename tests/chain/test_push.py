@@ -68,3 +68,41 @@ async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_le
     assert ("contract_outdated" in events) == (version == 1)
     assert not events & {"mined_in_vain", "refused", "rejected", "crashed"}
     node.journal.close()
+
+
+async def test_five_pairs_with_four_settings_share_one_wallet(tmp_path: Path) -> None:
+    pairs = ("ACME-USD", "BTC-USD", "ETH-USD", "USDC-USD", "USDT-USD")
+    thresholds = (
+        "--deviation 0.5 --heartbeat 2m --deviation ACME-USD=2 --heartbeat BTC-USD=45s"
+        " --deviation USDC-USD,USDT-USD=0.1 --heartbeat USDC-USD,USDT-USD,USCD-USD=24h"
+    )
+    # The number of a round of 15 s, its prices, and the pairs that are then due.
+    rounds = [
+        (0, (10_000, 10_000, 10_000, 10_000, 10_000), pairs),
+        (1, (10_100, 10_030, 10_030, 9_985, 9_995), ("USDC-USD",)),
+        (2, (10_100, 10_030, 10_060, 9_985, 9_990), ("ETH-USD", "USDT-USD")),
+        (3, (10_100, 10_030, 10_060, 9_985, 9_990), ("BTC-USD",)),
+        (4, (10_200, 10_030, 10_060, 9_985, 9_990), ("ACME-USD",)),
+        (12, (10_200, 10_030, 10_060, 9_985, 9_990), ("ACME-USD", "BTC-USD", "ETH-USD")),
+    ]
+    network = make_network(4, pairs=pairs, start=int(time.time()) // 15 * 15 - 12 * 15)
+    node = ApiNode(network, tmp_path)
+    (tmp_path / "key").write_text(KEY.hex())
+    with start_anvil() as anvil:
+        address = anvil.transact(make_network_code(network.document)).address
+        contract = Contract(anvil, address, read_contracts()["PriceNetwork"].abi)
+        options = ["--chain", anvil.url, "--key", str(tmp_path / "key"), "--contract", address]
+        options += thresholds.split()
+        expected = {}
+        async with node.serve() as url, start_pusher(*options, "--url", url) as pusher:
+            for index, units, due in rounds:
+                prices = tuple(one * 10**14 for one in units)
+                node.prove(network.signed(index, prices=prices))
+                await pusher.wait_for("mined")
+                for pair in due:
+                    expected[pair] = (prices[pairs.index(pair)], network.round(index))
+                stored = {pair: contract.functions.latest(pad_pair(pair)).call() for pair in pairs}
+                assert stored == expected, index
+    (warning,) = (event for event in pusher.events if event["event"] == "unused_threshold")
+    assert "set for USCD-USD, which" in warning["detail"]
+    node.journal.close()

@@ -6,11 +6,12 @@ import argparse
 import json
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
 from gossip_price.adapters.network_file import read_network
-from gossip_price.adapters.rpc_errors import RpcError
+from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.cli.chain_options import (
     FAILED,
     REMOTE_ERRORS,
@@ -148,7 +149,7 @@ def run(options: argparse.Namespace) -> int:
     network = ""
 
     def create(code: bytes, name: str) -> str:
-        recorded.append(created := _deploy(wallet, code, name))
+        recorded.append(created := _deploy(Rpc(provider), wallet, code, name))
         # Saving after each contract lets the same command continue after a failure.
         if options.record is not None:
             with open_output(str(options.record.absolute()), force=True) as file:
@@ -217,13 +218,18 @@ def _describe(plan: Plan) -> None:
     print(f"  for delayed orders, give the nodes {settings}", file=sys.stderr)
 
 
-def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
+def _deploy(rpc: Rpc, wallet: Wallet, code: bytes, name: str) -> Deployed:
     """Deploy one contract, and print its address.
 
-    Raises OSError if the transaction fails or is not mined in time.
+    Raises OSError if the transaction is too large, fails or is not mined in time.
     """
-    gas = wallet.estimate_gas(code)
-    sent = wallet.send(code, gas)
+    try:
+        gas = wallet.estimate_gas(code)
+        sent = wallet.send(code, gas)
+    except RpcError as error:
+        if error.cause is not Cause.TOO_LARGE:
+            raise
+        raise OSError(f"cannot deploy {name} ({error}); {_advise_on_size(rpc)}") from None
     try:
         mined = _wait(wallet, sent, code, gas)
     except KeyboardInterrupt:
@@ -237,20 +243,32 @@ def _deploy(wallet: Wallet, code: bytes, name: str) -> Deployed:
     return describe_creation(code, mined.address, mined.hash, mined.block)
 
 
+def _advise_on_size(rpc: Rpc) -> str:
+    """Return the limits to check. An endpoint's error does not tell which of them was reached."""
+    block_limit = "the chain's block gas limit"
+    with suppress(RpcError):
+        block_limit += f" of {rpc.read_head().gas_limit:,}"
+    return (
+        f"the contract may need more than {block_limit}, or more gas or bytes than one transaction"
+        " may have; raise the limit that applies"
+    )
+
+
 def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> MinedTransaction:
     """Return the outcome of `sent`, or of a replacement with a higher fee.
 
     A failed request is repeated, because the transaction may be mined.
     """
     started_at = offered_at = working_at = time.monotonic()
-    remedy = "retry with a higher --fee-max"
+    remedy = ""
     while (now := time.monotonic()) - started_at < _DEADLINE_S:
         try:
             if (mined := wallet.find_mined()) is not None:
                 return mined
             if now - offered_at >= STUCK_S and sent.used_at is None:
                 offered_at = now
-                warn(f"transaction 0x{sent.hash.hex()} is not mined yet; trying a higher fee")
+                delay = f"transaction 0x{sent.hash.hex()} is not mined yet"
+                warn(_join(delay, wallet.describe_excess(), "trying a higher fee"))
                 sent = wallet.send(code, gas, nonce=sent.nonce)
             wallet.rebroadcast()
             failure = sent.send_error
@@ -267,7 +285,13 @@ def _wait(wallet: Wallet, sent: PendingTransaction, code: bytes, gas: int) -> Mi
             )
         time.sleep(_POLL_INTERVAL_S)
     remedy = wallet.explain_ignored() or remedy
+    if not remedy:
+        remedy = _join(wallet.describe_excess(), "retry with a higher --fee-max")
     raise OSError(f"{_name(sent)} not mined within {_DEADLINE_S} s; {remedy}")
+
+
+def _join(*clauses: str) -> str:
+    return "; ".join(clause for clause in clauses if clause)
 
 
 def _name(sent: PendingTransaction) -> str:

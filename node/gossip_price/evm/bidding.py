@@ -156,17 +156,22 @@ class Bidding:
 
     def _explain_limit(self, error: RpcError, fee_max: int) -> FeeLimitError:
         problem = f"no fee up to the limit is accepted ({error})"
+        if excess := self.market.describe_excess(self.limits.active):
+            problem += f"; {excess}"
         if error.cause is not Cause.REPLACEMENT_UNDERPRICED:
             return FeeLimitError(f"{problem}; raise {self.limits.option}")
         if self.pending is not None and (advice := self.market.explain_ignored(self.pending)):
             return FeeLimitError(f"{problem}; {advice}")
 
         limits = self.limits
-        fee = bump(max(fee_max, self.pending.fee if self.pending else 0))
+        # A replacement below the asking price may be accepted and still not be mined.
+        asked = self.market.asking_price
+        fee = max(bump(fee_max), bump(self.pending.fee) if self.pending else 0, asked)
         if self.pending is not None:
             remedy = f"raise {limits.option} to {round_up(fee, GWEI)} gwei"
         else:
-            remedy = f"raise {limits.option} to {round_up(bump(limits.active), GWEI)} gwei"
+            active = max(bump(limits.active), asked)
+            remedy = f"raise {limits.option} to {round_up(active, GWEI)} gwei"
             if fee_max > limits.active:
                 remedy += f" and {LARGE_OPTION} to {round_up(fee, GWEI)} gwei"
             remedy += " (or over 10% above an earlier, higher limit)"

@@ -163,6 +163,11 @@ class Wallet:
             return ""
         return market.explain_ignored(self.sent.versions[self.sent.hash])
 
+    def describe_excess(self, head: Head | None = None) -> str:
+        """Return a sentence with the endpoint's price if it exceeds `fee_max`, or else ""."""
+        market = self.recall_market(head)
+        return "" if market is None else market.describe_excess(self.fee_max)
+
     def estimate_gas(self, data: bytes, to: str | None = None) -> int:
         """Return a gas limit, based on mined state. Raises RpcError if the call would revert."""
         try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
@@ -24,8 +25,10 @@ _BYTES_MAX: Final = 75_000
 _EMPTY_PAIR_GAS: Final = 20_000
 #: Failed estimates per poll. They isolate one reverting pair among several hundred.
 _FAILURES_MAX: Final = 24
-#: How long a batch size that the chain rejected stays in effect.
-_SHRINK_S: Final = 3600
+#: How long batches stay smaller after the balance or the endpoint's fee cap did not cover one.
+_UNAFFORDABLE_S: Final = 3600
+#: How long batches stay smaller once the endpoint accepts one, after it found another too large.
+_TOO_LARGE_S: Final = 120
 #: The contract rejects a round that is further ahead of the block time.
 AHEAD_OF_BLOCK_S: Final = 3600
 #: Contract errors that concern a call as a whole, so that splitting it would not help.
@@ -76,10 +79,23 @@ class Batcher:
         #: Whether new blocks carry old timestamps. Otherwise an old latest block means idleness.
         self.is_clock_behind = False
 
-    def shrink(self, size: int) -> None:
-        """Limit batches to half of `size` pairs for a while."""
-        self._size_max = max(1, size // 2)
-        self._shrunk_until = self._mono_s() + _SHRINK_S
+    def note_unaffordable(self, size: int) -> None:
+        """Limit batches to half of `size` pairs for an hour."""
+        self._shrink(size, until=self._mono_s() + _UNAFFORDABLE_S)
+
+    def note_too_large(self, size: int) -> None:
+        """Limit batches to half of `size` pairs, until shortly after the endpoint accepts one.
+
+        The rejection may not last: until its first block, a restarted Cosmos EVM node finds every
+        transaction too large. A real limit is found again by halving. The time starts only with
+        `note_accepted`, so that the search finishes however far apart the attempts are.
+        """
+        self._shrink(size, until=math.inf)
+
+    def note_accepted(self) -> None:
+        """Record that the endpoint has accepted a transaction."""
+        if self._shrunk_until == math.inf:
+            self._shrunk_until = self._mono_s() + _TOO_LARGE_S
 
     def raise_gas(self) -> bool:
         """Double all gas limits, because estimates proved too low. Return False at the maximum."""
@@ -140,6 +156,10 @@ class Batcher:
                 yield PlannedCall(data, why, gas, _fit_margin(gas, limit, head), steps)
             waiting = [update for update in waiting if update.price.pair not in steps]
             size = len(waiting)
+
+    def _shrink(self, size: int, *, until: float) -> None:
+        self._size_max = max(1, size // 2)
+        self._shrunk_until = until
 
     def _take(self, waiting: Sequence[Update], size: int) -> list[Update]:
         """Return the first update and as many others of its report as fit."""

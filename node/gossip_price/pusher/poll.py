@@ -24,7 +24,7 @@ from gossip_price.adapters.node_transport import make_client
 from gossip_price.adapters.rpc_errors import Cause, RpcError
 from gossip_price.evm.bidding import Bidding
 from gossip_price.evm.calldata import hash_terms
-from gossip_price.evm.fees import LARGE_OPTION, FeeLimitError, Ladder, Limits, Market
+from gossip_price.evm.fees import LARGE_OPTION, NORMAL_OPTION, FeeLimitError, Ladder, Limits, Market
 from gossip_price.evm.rpc import Block, Head, Provider, Rpc, normalize_address
 from gossip_price.evm.state import Answer, ContractState
 from gossip_price.evm.wallet import STUCK_S, Wallet, WrongChainError
@@ -169,6 +169,9 @@ class Pusher:
                 gas = max((call.gas for call, _ in planned), default=guess_gas(len(self.on_chain)))
                 if detail := self._funds.review_limit(gas, work.head):
                     status.warnings[COSTLY_LIMIT] = detail
+                if excess := self.wallet.describe_excess(work.head):
+                    remedy = f"raise {NORMAL_OPTION} if blocks need that price"
+                    status.warnings["low_limit"] = f"{excess}; {remedy}"
         return planned
 
     def report(self, status: Status) -> None:

@@ -202,7 +202,7 @@ class Sender:
             if self.last_cost == 0:  # the chain may have begun to charge
                 self.last_cost = None
             if len(call.steps) > 1:
-                self._batcher.shrink(len(call.steps))
+                self._batcher.note_unaffordable(len(call.steps))
             reason = "rejected" if error.cause is Cause.FEE_CAP else "insufficient_funds"
             self._pause(reason, str(error), status)
         except FeeLimitError as error:
@@ -213,6 +213,7 @@ class Sender:
             self._handle_rejection(call, error, status)
         else:
             self._end_pause()
+            self._batcher.note_accepted()
             self._calls = {one: self._calls[one] for one in sent.versions if one in self._calls}
             self._calls[sent.hash] = call
             if self._waiting_since is None:
@@ -269,9 +270,12 @@ class Sender:
         if advice := self._wallet.explain_ignored():
             return advice
         check = "check that the chain produces blocks"
+        market = self._wallet.recall_market()
+        if market is not None and (excess := market.describe_excess(limits.active)):
+            funding = "" if is_funded else " and fund the wallet"
+            return f"{excess}; {check}, or raise {limits.option}{funding}"
         if not is_funded:
             return f"{check}, or fund the wallet"
-        market = self._wallet.recall_market()
         if market is not None and market.is_ample(limits.active):
             return f"{check}; the pusher keeps raising its offer"
         return f"{check}, or raise {limits.option}"
@@ -285,7 +289,7 @@ class Sender:
         elif error.cause is Cause.GAS_TOO_LOW:
             self._batcher.raise_gas()
         elif error.cause is Cause.TOO_LARGE and len(call.steps) > 1:
-            self._batcher.shrink(len(call.steps))
+            self._batcher.note_too_large(len(call.steps))
         detail = f"the transaction was rejected ({error}); {fix}"
         if error.cause is Cause.REVERTED:  # sequencers and private relays simulate the call
             self._attempts.fail(call.steps, "rejected", detail, self._mono_s())

@@ -290,6 +290,61 @@ def test_deadline_names_a_higher_limit_if_that_helps(run_deploy, monkeypatch, ca
     assert advice in capsys.readouterr().err
 
 
+class CheapCoin(FailingChain):
+    """Asks for 500 gwei, and accepts a lower offer without ever mining it."""
+
+    def handle(self, method: str, params: list) -> object:
+        return hex(500 * GWEI) if method == "eth_gasPrice" else super().handle(method, params)
+
+
+@pytest.mark.parametrize("base", [0, 95], ids=["still bidding", "final offer"])
+def test_first_warning_and_the_error_name_the_asking_price(run_deploy, monkeypatch, capsys, base):
+    clock = count(step=20)
+    monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
+    chain = CheapCoin(0)
+    chain.auto_mine = False
+    chain.base_fee = base * GWEI
+    assert run_deploy(chain) == 1
+    first, *_, last = capsys.readouterr().err.splitlines()
+    assert ("asks for 500 gwei" in first, "asks for 500 gwei" in last) == (True, True)
+    assert "111 gwei" not in last
+
+
+def test_inflated_asking_price_does_not_stop_a_deployment(run_deploy, capsys) -> None:
+    assert run_deploy(CheapCoin(0)) == 0
+    assert "500 gwei" not in capsys.readouterr().err
+
+
+class SmallBlocks(FailingChain):
+    """Has room for the first contract only. `errors` has the message of each failing method."""
+
+    def __init__(self, **errors: str) -> None:
+        super().__init__(0)
+        self.errors = errors
+
+    def handle(self, method: str, params: list) -> object:
+        if self.receipts and method in self.errors:
+            raise RpcError(self.errors[method])
+        result = super().handle(method, params)
+        return result | {"gasLimit": hex(11_500_000)} if "getBlock" in method else result
+
+
+@pytest.mark.parametrize(
+    ("errors", "limit"),
+    [
+        ({"eth_estimateGas": "contract creation code storage out of gas"}, " of 11,500,000"),
+        ({"eth_sendRawTransaction": "exceeds block gas limit"}, " of 11,500,000"),
+        ({"eth_estimateGas": "out of gas", "eth_getBlockByNumber": "bad gateway"}, ""),
+    ],
+)
+def test_contract_that_does_not_fit_is_named_with_the_limit(run_deploy, capsys, errors, limit):
+    assert run_deploy(SmallBlocks(**errors), "--pull-feed", PAIR, networks=[BANDED]) == 1
+    output = capsys.readouterr().err
+    assert "cannot deploy PullFeed (eth_" in output
+    assert f"block gas limit{limit}, or" in output
+    assert "to deploy the remaining feeds" in output
+
+
 class LaggingChain(FailingChain):
     """After serving a receipt, its latest block lacks that transaction until the next is sent."""
 

@@ -126,6 +126,31 @@ def test_fallen_gas_price_is_not_paid_again_as_the_suggested_tip(make_due, tip, 
     assert list_tips(world) == paid
 
 
+@pytest.mark.parametrize("is_due", [False, True])
+@pytest.mark.parametrize(("gas_price", "tip"), [(500, 0), (0, 500), (100, 0)])
+def test_dry_run_warns_of_a_price_above_the_limit(make_due, is_due, gas_price, tip) -> None:
+    world = make_due(gas_price, tip=tip, dollars=3030 if is_due else 3000)
+    pusher = world.start()
+    assert (len(pusher.plan()), pusher.status.problems) == (is_due, {})
+    warning = pusher.status.warnings.get("low_limit", "")
+    assert "asks for 500 gwei" in warning if gas_price != 100 else not warning
+
+
+def test_base_fee_above_the_limit_does_not_hide_a_higher_minimum(make_due) -> None:
+    pusher = make_due(500, base=150).start()
+    pusher.plan()
+    assert "required fee of 500 gwei" in pusher.status.problems["fee_limit"]
+
+
+def test_stuck_names_the_price_and_the_funds_if_both_are_lacking(make_due) -> None:
+    world = make_due(500)
+    world.chain.block_tip_min = 500 * GWEI
+    world.chain.balance = GAS * 50 * GWEI
+    world.run(pusher := world.start(), 14)
+    assert "asks for 500 gwei" in pusher.status.problems["stuck"]
+    assert "raise --fee-max and fund the wallet" in pusher.status.problems["stuck"]
+
+
 def make_idle(make_due, pairs=1):
     world = make_due(0, pairs=pairs)
     world.now += 7200

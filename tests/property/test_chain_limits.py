@@ -9,7 +9,6 @@ import math
 import random
 import re
 from contextlib import closing, contextmanager
-from decimal import Decimal
 
 import pytest
 
@@ -83,6 +82,19 @@ def test_updates_are_whole_again_minutes_after_a_restart_of_the_chain(seed):
         assert run.deliver(3060) == 1
 
 
+def test_split_also_ends_if_the_price_moves_back_during_the_restart():
+    with open_world(8) as world:
+        run = Run(world)
+        world.chain.fail(SEND, "exceeds block gas limit")
+        for dollars in (3030, 3000):
+            world.now += 15
+            world.prove(dollars)
+            run.wait(60)
+        del world.chain.overrides[SEND]
+        run.wait(120)
+        assert run.deliver(3060) == 1
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_real_size_limit_delivers_at_any_pace(seed):
@@ -134,8 +146,8 @@ def test_minimum_above_the_limit_is_named_and_the_advice_delivers(seed):
 
         assert details
         assert all(f"asks for {minimum_gwei} gwei" in detail for detail in details)
-        advised = [Decimal(one) for one in re.findall(r"raise --fee-max to (\S+)", str(details))]
+        advised = [int(one) for one in re.findall(r"--fee-max to (\d+)", str(details))]
         assert all(gwei >= minimum_gwei for gwei in advised)
         assert all(one.tip <= FEE_MAX for one in chain.received)
-        fee_max = int(min(advised, default=minimum_gwei) * GWEI)
+        fee_max = min(advised, default=minimum_gwei) * GWEI
         assert Run(world, fee_max=fee_max, **options).deliver(3060) == 1

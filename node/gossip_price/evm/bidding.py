@@ -162,24 +162,28 @@ class Bidding:
             return FeeLimitError(f"{problem}; raise {self.limits.option}")
         if self.pending is not None and (advice := self.market.explain_ignored(self.pending)):
             return FeeLimitError(f"{problem}; {advice}")
+        remedy = self._advise_on_replacement(fee_max)
+        return FeeLimitError(
+            f"{problem}; to replace the pending transaction, {remedy}, or wait until it is mined"
+        )
 
+    def _advise_on_replacement(self, fee_max: int) -> str:
+        """Return the limits and funds that outbid a transaction which withstood `fee_max`."""
         limits = self.limits
-        # A replacement below the asking price may be accepted and still not be mined.
-        asked = self.market.asking_price
-        fee = max(bump(fee_max), bump(self.pending.fee) if self.pending else 0, asked)
-        if self.pending is not None:
-            remedy = f"raise {limits.option} to {round_up(fee, GWEI)} gwei"
-        else:
-            active = max(bump(limits.active), asked)
-            remedy = f"raise {limits.option} to {round_up(active, GWEI)} gwei"
+        fee = bump(max(fee_max, self.pending.fee if self.pending else 0))
+        new_limit = fee if self.pending is not None else bump(limits.active)
+        if self.market.asking_price > new_limit:
+            # Such a replacement may never be mined, but the asking price may also be inflated.
+            return f"raise {limits.option} by over 10%, and to that price if blocks need it"
+
+        remedy = f"raise {limits.option} to {round_up(new_limit, GWEI)} gwei"
+        if self.pending is None:
             if fee_max > limits.active:
                 remedy += f" and {LARGE_OPTION} to {round_up(fee, GWEI)} gwei"
             remedy += " (or over 10% above an earlier, higher limit)"
         if self.gas * fee > self.balance:
             remedy += f" and fund the wallet to {round_up(self.gas * fee, ETHER)} ether"
-        return FeeLimitError(
-            f"{problem}; to replace the pending transaction, {remedy}, or wait until it is mined"
-        )
+        return remedy
 
 
 def _select(rejections: Sequence[Rejection], causes: frozenset[Cause]) -> list[Rejection]:

@@ -84,16 +84,16 @@ class Batcher:
         self._shrink(size, until=self._mono_s() + _UNAFFORDABLE_S)
 
     def note_too_large(self, size: int) -> None:
-        """Limit batches to half of `size` pairs, until shortly after the endpoint accepts one.
+        """Limit batches to half of `size` pairs, until shortly after `end_search`.
 
         The rejection may not last: until its first block, a restarted Cosmos EVM node finds every
-        transaction too large. A real limit is found again by halving. The time starts only with
-        `note_accepted`, so that the search finishes however far apart the attempts are.
+        transaction too large. A real limit is found again by halving. No time runs during that
+        search, so it finishes however far apart the attempts are.
         """
         self._shrink(size, until=math.inf)
 
-    def note_accepted(self) -> None:
-        """Record that the endpoint has accepted a transaction."""
+    def end_search(self) -> None:
+        """Stop searching for a batch size, because a transaction was accepted or none is due."""
         if self._shrunk_until == math.inf:
             self._shrunk_until = self._mono_s() + _TOO_LARGE_S
 

@@ -158,6 +158,7 @@ class Sender:
         """
         if not due:
             self._waiting_since = None
+            self._batcher.end_search()
             return False
         sent = self._wallet.sent
         if sent is not None:
@@ -213,7 +214,7 @@ class Sender:
             self._handle_rejection(call, error, status)
         else:
             self._end_pause()
-            self._batcher.note_accepted()
+            self._batcher.end_search()
             self._calls = {one: self._calls[one] for one in sent.versions if one in self._calls}
             self._calls[sent.hash] = call
             if self._waiting_since is None:

@@ -139,7 +139,9 @@ def test_dry_run_warns_of_a_price_above_the_limit(make_due, is_due, gas_price, t
 def test_base_fee_above_the_limit_does_not_hide_a_higher_minimum(make_due) -> None:
     pusher = make_due(500, base=150).start()
     pusher.plan()
-    assert "required fee of 500 gwei" in pusher.status.problems["fee_limit"]
+    detail = pusher.status.problems["fee_limit"]
+    assert "required fee of 150 gwei" in detail
+    assert "asks for 500 gwei" in detail
 
 
 def test_stuck_names_the_price_and_the_funds_if_both_are_lacking(make_due) -> None:

@@ -78,7 +78,9 @@ def test_updates_are_whole_again_minutes_after_a_restart_of_the_chain(seed):
         world.prove(3030)
         run.wait(rng.choice([1, 20, 120, 900]))
         del world.chain.overrides[SEND]
-        run.wait(240)
+        for rise in range(8):  # some pair is always due while the updates are split
+            world.prove(4000 + 100 * rise)
+            run.wait(30)
         assert run.deliver(3060) == 1
 
 

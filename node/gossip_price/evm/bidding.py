@@ -162,28 +162,28 @@ class Bidding:
             return FeeLimitError(f"{problem}; raise {self.limits.option}")
         if self.pending is not None and (advice := self.market.explain_ignored(self.pending)):
             return FeeLimitError(f"{problem}; {advice}")
-        remedy = self._advise_on_replacement(fee_max)
-        return FeeLimitError(
-            f"{problem}; to replace the pending transaction, {remedy}, or wait until it is mined"
-        )
+        return FeeLimitError(f"{problem}; {self._advise_on_replacement(fee_max)}")
 
     def _advise_on_replacement(self, fee_max: int) -> str:
         """Return the limits and funds that outbid a transaction which withstood `fee_max`."""
         limits = self.limits
         fee = bump(max(fee_max, self.pending.fee if self.pending else 0))
         new_limit = fee if self.pending is not None else bump(limits.active)
-        if self.market.asking_price > new_limit:
-            # Such a replacement may never be mined, but the asking price may also be inflated.
-            return f"raise {limits.option} by over 10%, and to that price if blocks need it"
+        # Blocks may ignore that limit too, but the asking price may be inflated. Advise neither.
+        is_uncertain = self.market.asking_price > new_limit
+        amount = "by over 10%" if is_uncertain else f"to {round_up(new_limit, GWEI)} gwei"
 
-        remedy = f"raise {limits.option} to {round_up(new_limit, GWEI)} gwei"
+        remedy = f"raise {limits.option} {amount}"
         if self.pending is None:
             if fee_max > limits.active:
                 remedy += f" and {LARGE_OPTION} to {round_up(fee, GWEI)} gwei"
             remedy += " (or over 10% above an earlier, higher limit)"
         if self.gas * fee > self.balance:
             remedy += f" and fund the wallet to {round_up(self.gas * fee, ETHER)} ether"
-        return remedy
+        advice = f"to replace the pending transaction, {remedy}, or wait until it is mined"
+        if is_uncertain:
+            advice += "; if blocks need the endpoint's price, raise the limit to that instead"
+        return advice
 
 
 def _select(rejections: Sequence[Rejection], causes: frozenset[Cause]) -> list[Rejection]:

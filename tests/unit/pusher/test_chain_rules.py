@@ -153,6 +153,19 @@ def test_stuck_names_the_price_and_the_funds_if_both_are_lacking(make_due) -> No
     assert "raise --fee-max and fund the wallet" in pusher.status.problems["stuck"]
 
 
+def test_asking_price_does_not_displace_the_advice_on_a_replacement(make_due) -> None:
+    world = make_due(500, base=95)
+    world.chain.auto_mine = False
+    world.chain.balance = GAS * 100 * GWEI
+    world.run(world.start())
+    world.now += 60
+    world.prove(3060)
+    assert world.run(restarted := world.start()) == {"fee_limit"}
+    detail = restarted.status.problems["fee_limit"]
+    for phrase in ("by over 10%", "earlier, higher limit", "fund the wallet", "if blocks need"):
+        assert phrase in detail
+
+
 def make_idle(make_due, pairs=1):
     world = make_due(0, pairs=pairs)
     world.now += 7200

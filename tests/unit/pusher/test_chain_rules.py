@@ -160,7 +160,8 @@ def test_asking_price_does_not_displace_the_advice_on_a_replacement(make_due) ->
     world.run(world.start())
     world.now += 60
     world.prove(3060)
-    assert world.run(restarted := world.start()) == {"fee_limit"}
+    restarted = world.start()
+    assert world.run(restarted) == {"fee_limit"}
     detail = restarted.status.problems["fee_limit"]
     for phrase in ("by over 10%", "earlier, higher limit", "fund the wallet", "if blocks need"):
         assert phrase in detail

@@ -77,10 +77,15 @@ def _list_fields(
             continue
         yield field_path, _format_default(field, default), field.description or ""
         if inner is not None:
-            listed = get_origin(field.annotation) is tuple
+            listed = _is_list(field.annotation)
             yield from _list_fields(inner, field_path + ("[]." if listed else "."), part)
         elif "Source" in str(field.annotation):
             yield from _list_fields(SourceSpec, field_path + "[].")
+
+
+def _is_list(annotation: Any) -> bool:
+    """Return whether a field is a list, which may be optional."""
+    return get_origin(annotation) is tuple or any(map(_is_list, get_args(annotation)))
 
 
 def _find_model(annotation: Any) -> type[BaseModel] | None:

@@ -36,9 +36,8 @@ def test_every_field_reaches_the_pusher_in_its_unit() -> None:
     assert (options.large_move, options.large_move_fee_max) == (750, 2 * 10**9)
     assert (options.contract, options.chain_id) == (CONTRACT, 10)
     assert options.pairs == ["BTC-USD", "ETH-USD"]
-    policy = push._make_policy(options)
-    assert (policy.deviation_bp, options.fee_max) == (125, 50_000_000)
-    assert (policy.heartbeat_s, options.standby, options.every) == (7200, 60, 7)
+    assert (options.deviation, options.fee_max) == (125, 50_000_000)
+    assert (options.heartbeat, options.standby, options.every) == (7200, 60, 7)
 
 
 def test_each_pair_gets_the_last_value_that_names_it_or_else_the_pushers() -> None:
@@ -65,11 +64,8 @@ def test_spec_has_the_defaults_of_the_command() -> None:
     parser = argparse.ArgumentParser()
     push.configure(parser)
     options = parse(make_pusher())
-    for name in ("chain_id", "pairs", "standby", "every", "fee_max"):
+    for name in ("chain_id", "pairs", "deviation", "heartbeat", "standby", "every", "fee_max"):
         assert getattr(options, name) == parser.get_default(name)
-    rendered = push._make_policy(options)
-    options.deviation = options.heartbeat = []
-    assert rendered == push._make_policy(options)
 
 
 def test_values_at_the_limits_are_accepted() -> None:
@@ -81,4 +77,4 @@ def test_values_at_the_limits_are_accepted() -> None:
 def test_handover_only_pusher_gets_no_price_options() -> None:
     retired = ["BTC-USD", "SOL-USD"]
     options = parse(make_pusher(handoversOnly=True, retiredPairs=retired, deviation="1%"))
-    assert (options.handovers_only, options.retired_pairs, options.deviation) == (True, retired, [])
+    assert (options.handovers_only, options.retired_pairs, options.deviation) == (True, retired, 50)

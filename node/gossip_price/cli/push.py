@@ -5,11 +5,11 @@ from __future__ import annotations
 import argparse
 import logging
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import ExitStack
 from decimal import Decimal, DecimalException
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Any, Final
 
 from gossip_price.cli.chain_options import (
     FAILED,
@@ -47,11 +47,22 @@ _DEVIATION_BP: Final = 50
 _HEARTBEAT_S: Final = 3600
 
 
-class Threshold(NamedTuple):
-    """One `--deviation` or `--heartbeat`. Without `pairs`, it is the default for all pairs."""
+class _StoreThreshold(argparse.Action):
+    """Stores a value without pairs in `<dest>`, and any other by pair in `pair_<dest>s`."""
 
-    pairs: Sequence[str]
-    value: int
+    def __call__(
+        self,
+        _parser: argparse.ArgumentParser,
+        options: argparse.Namespace,
+        given: Any,
+        _option: str | None = None,
+    ) -> None:
+        pairs, value = given
+        if pairs:
+            name = f"pair_{self.dest}s"
+            setattr(options, name, getattr(options, name) | dict.fromkeys(pairs, value))
+        else:
+            setattr(options, self.dest, value)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -76,11 +87,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="send no prices, only the handovers that tell the contract of a new epoch; this is all"
         " that a PullFeed needs",
     )
+    parser.set_defaults(pair_deviations={}, pair_heartbeats={})
     parser.add_argument(
         "--deviation",
-        action="append",
+        action=_StoreThreshold,
         type=partial(_parse_threshold, parse_percent),
-        default=[],
+        default=_DEVIATION_BP,
         metavar="[PAIR,…=]PERCENT",
         help="update a price when it differs from the contract's by this percentage; a value"
         " without pairs applies to the pairs that have none of their own (repeatable; default:"
@@ -88,9 +100,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--heartbeat",
-        action="append",
+        action=_StoreThreshold,
         type=partial(_parse_threshold, parse_duration_option),
-        default=[],
+        default=_HEARTBEAT_S,
         metavar="[PAIR,…=]DURATION",
         help="also update a price that has not moved, once the network's is this much newer than"
         " the contract's; pairs are named as in --deviation (repeatable; default: 1h)",
@@ -194,14 +206,12 @@ def run(options: argparse.Namespace) -> int:
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
     """Raise ValueError if the options contradict each other."""
-    deviation_bp, pair_deviations_bp = _resolve_thresholds(options.deviation, _DEVIATION_BP)
-    heartbeat_s, pair_heartbeats_s = _resolve_thresholds(options.heartbeat, _HEARTBEAT_S)
     large_bp = options.large_move
     fee_max = options.large_move_fee_max
     price_options = {
         "--pairs": options.pairs,
-        "--deviation": deviation_bp != _DEVIATION_BP or pair_deviations_bp,
-        "--heartbeat": heartbeat_s != _HEARTBEAT_S or pair_heartbeats_s,
+        "--deviation": options.deviation != _DEVIATION_BP or options.pair_deviations,
+        "--heartbeat": options.heartbeat != _HEARTBEAT_S or options.pair_heartbeats,
         "--standby": options.standby,
         "--large-move": large_bp is not None,
         "--large-move-fee-max": fee_max,
@@ -217,26 +227,15 @@ def _make_policy(options: argparse.Namespace) -> UpdatePolicy:
             f"--large-move-fee-max: expected more than --fee-max ({options.fee_max / GWEI:g} gwei)"
         )
     return UpdatePolicy(
-        deviation_bp=deviation_bp,
-        heartbeat_s=heartbeat_s,
+        deviation_bp=options.deviation,
+        heartbeat_s=options.heartbeat,
         standby_s=options.standby,
         large_move_bp=large_bp or LARGE_MOVE_BP,
         large_move_fee_max=fee_max,
         handovers_only=options.handovers_only,
-        pair_deviations_bp=pair_deviations_bp,
-        pair_heartbeats_s=pair_heartbeats_s,
+        pair_deviations_bp=options.pair_deviations,
+        pair_heartbeats_s=options.pair_heartbeats,
     )
-
-
-def _resolve_thresholds(given: Sequence[Threshold], default: int) -> tuple[int, dict[str, int]]:
-    """Return the default value and each named pair's. Of repeated values, the last applies."""
-    by_pair: dict[str, int] = {}
-    for pairs, value in given:
-        if pairs:
-            by_pair.update(dict.fromkeys(pairs, value))
-        else:
-            default = value
-    return default, by_pair
 
 
 def _dry_run(pusher: Pusher) -> int:
@@ -257,16 +256,16 @@ def _dry_run(pusher: Pusher) -> int:
     return FAILED if problems else SUCCESS
 
 
-def _parse_threshold(parse_value: Callable[[str], int], text: str) -> Threshold:
+def _parse_threshold(parse_value: Callable[[str], int], text: str) -> tuple[list[str], int]:
     """Parse `VALUE` or `PAIR,…=VALUE`. Raises ArgumentTypeError."""
     pairs, separator, value = text.partition("=")
     if not separator:
-        return Threshold((), parse_value(text))
+        return [], parse_value(text)
     if "=" in value:
         raise argparse.ArgumentTypeError(
             f"got {text!r}, expected one value; repeat the option for pairs with another value"
         )
-    return Threshold(parse_pairs(pairs), parse_value(value))
+    return parse_pairs(pairs), parse_value(value)
 
 
 def parse_percent(text: str) -> int:

@@ -7,6 +7,7 @@ after a request is executed, or delay watch events.
 from __future__ import annotations
 
 import asyncio
+import socket
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
@@ -15,6 +16,7 @@ from typing import Any
 import aiohttp
 from aiohttp import web
 
+from support.kube.kube_api import eventually
 from support.kube.kube_cluster import Cluster
 
 WRITES = frozenset({"POST", "PUT", "PATCH", "DELETE"})
@@ -61,6 +63,7 @@ class Proxy:
         self._cluster = cluster
         self._streams: set[asyncio.Task[None]] = set()
         self._session: aiohttp.ClientSession | None = None
+        self._sockets: list[socket.socket] = []
         self.url = ""
         self.rule: Rule = lambda _request: None
         self.after_write: Callable[[ProxiedRequest], None] = lambda _request: None
@@ -84,7 +87,7 @@ class Proxy:
         app = web.Application(client_max_size=2**24)
         app.router.add_route("*", "/{path:.*}", self._handle)
         runner = web.AppRunner(app, access_log=None, shutdown_timeout=0.1)
-        connector = aiohttp.TCPConnector(ssl=False, limit=0)
+        connector = aiohttp.TCPConnector(ssl=False, limit=0, socket_factory=self._make_socket)
         async with aiohttp.ClientSession(
             connector=connector, auto_decompress=False, trust_env=False
         ) as session:
@@ -98,6 +101,16 @@ class Proxy:
             finally:
                 self.cut()
                 await runner.cleanup()
+        await eventually("the proxy's connections to the API server are closed", self._is_closed)
+
+    def _make_socket(self, address: aiohttp.AddrInfoType) -> socket.socket:
+        self._sockets.append(made := socket.socket(*address[:3]))
+        return made
+
+    async def _is_closed(self) -> bool:
+        # A watch that was cut closes only once the API server has answered its TLS shutdown. If the
+        # event loop ended first, a later test would fail with a ResourceWarning.
+        return all(one.fileno() == -1 for one in self._sockets)
 
     async def _handle(self, request: web.Request) -> web.StreamResponse:
         proxied_request = ProxiedRequest(

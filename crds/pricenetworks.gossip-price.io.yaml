@@ -3351,9 +3351,9 @@ spec:
                           whole seconds
                     thresholds:
                       type: array
-                      description: Other values of `deviation` and `heartbeat` for some pairs. If several
-                        entries give a pair the same setting, the last applies. A standby needs the same
-                        entries.
+                      description: Other values of `deviation` and `heartbeat` for some pairs, in up to
+                        256 entries. If several entries give a pair the same setting, the last applies.
+                        A standby needs the same entries.
                       maxItems: 256
                       items:
                         type: object
@@ -3539,11 +3539,10 @@ spec:
                       > double(self.maxFee.find(''[0-9.]+''))'
                     message: largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei
                   - rule: '!has(self.handoversOnly) || !self.handoversOnly || !(has(self.standby) || has(self.largeMoveMaxFee)
-                      || (has(self.pairs) && size(self.pairs) > 0))'
-                    message: a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee
-                  - rule: '!has(self.handoversOnly) || !self.handoversOnly || !has(self.thresholds) ||
-                      size(self.thresholds) == 0'
-                    message: a pusher with handoversOnly sends no prices; remove thresholds
+                      || (has(self.pairs) && size(self.pairs) > 0) || (has(self.thresholds) && size(self.thresholds)
+                      > 0))'
+                    message: a pusher with handoversOnly sends no prices; remove pairs, thresholds, standby
+                      and largeMoveMaxFee
                 x-kubernetes-validations:
                 - rule: self.all(a, self.all(b, a.name == b.name || !has(a.walletSecret) || !has(b.walletSecret)
                     || a.walletSecret.name != b.walletSecret.name || a.walletSecret.key != b.walletSecret.key

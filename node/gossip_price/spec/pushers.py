@@ -68,10 +68,8 @@ ONE_WALLET_MESSAGE: Final = "set exactly one of walletSecret and wallet"
 LARGE_FEE_MESSAGE: Final = "largeMoveMaxFee must be higher than maxFee, which defaults to 100gwei"
 LARGE_MOVE_MESSAGE: Final = "largeMove has no effect without largeMoveMaxFee; set both"
 HANDOVERS_MESSAGE: Final = (
-    "a pusher with handoversOnly sends no prices; remove pairs, standby and largeMoveMaxFee"
-)
-HANDOVERS_THRESHOLDS_MESSAGE: Final = (
-    "a pusher with handoversOnly sends no prices; remove thresholds"
+    "a pusher with handoversOnly sends no prices; remove pairs, thresholds, standby and"
+    " largeMoveMaxFee"
 )
 EMPTY_THRESHOLD_MESSAGE: Final = "set deviation, heartbeat or both for these pairs"
 
@@ -218,8 +216,9 @@ class PusherPart(PodPart):
     )
     thresholds: _Thresholds | None = Field(
         default=None,
-        description="Other values of `deviation` and `heartbeat` for some pairs. If several entries"
-        " give a pair the same setting, the last applies. A standby needs the same entries.",
+        description="Other values of `deviation` and `heartbeat` for some pairs, in up to"
+        f" {_THRESHOLDS_MAX} entries. If several entries give a pair the same setting, the last"
+        " applies. A standby needs the same entries.",
     )
     standby: Interval | None = Field(
         default=None,
@@ -271,10 +270,9 @@ class PusherPart(PodPart):
 
     @model_validator(mode="after")
     def _check_handovers_only(self) -> Self:
-        if self.handovers_only and (self.pairs or self.standby or self.large_move_max_fee):
+        price_settings = (self.pairs, self.thresholds, self.standby, self.large_move_max_fee)
+        if self.handovers_only and any(price_settings):
             raise make_hidden_error(HANDOVERS_MESSAGE, is_sentence=True)
-        if self.handovers_only and self.thresholds:
-            raise make_hidden_error(HANDOVERS_THRESHOLDS_MESSAGE, is_sentence=True)
         return self
 
     @property

@@ -9,7 +9,6 @@ from gossip_price.spec.pushers import (
     EMPTY_THRESHOLD_MESSAGE,
     FORMATS,
     HANDOVERS_MESSAGE,
-    HANDOVERS_THRESHOLDS_MESSAGE,
     LARGE_FEE_MESSAGE,
     LARGE_MOVE_MESSAGE,
     ONE_WALLET_MESSAGE,
@@ -51,13 +50,9 @@ PUSHER_RULES: Final[dict[str, list[Schema]]] = {
         },
         {
             "rule": "!has(self.handoversOnly) || !self.handoversOnly || !(has(self.standby) ||"
-            " has(self.largeMoveMaxFee) || (has(self.pairs) && size(self.pairs) > 0))",
+            " has(self.largeMoveMaxFee) || (has(self.pairs) && size(self.pairs) > 0) ||"
+            " (has(self.thresholds) && size(self.thresholds) > 0))",
             "message": HANDOVERS_MESSAGE,
-        },
-        {
-            "rule": "!has(self.handoversOnly) || !self.handoversOnly ||"
-            " !has(self.thresholds) || size(self.thresholds) == 0",
-            "message": HANDOVERS_THRESHOLDS_MESSAGE,
         },
     ],
     "pushers[].thresholds[]": [

@@ -54,7 +54,7 @@ REJECTED: Final = [
     _with("sends no prices", handoversOnly=True, pairs=["ETH-USD"]),
     _with("sends no prices", handoversOnly=True, standby="1m"),
     _with("sends no prices", handoversOnly=True, largeMoveMaxFee="500gwei"),
-    _with("remove thresholds", handoversOnly=True, thresholds=[_THRESHOLD]),
+    _with("remove pairs, thresholds", handoversOnly=True, thresholds=[_THRESHOLD]),
     _with("deviation, heartbeat or both", thresholds=[{"pairs": ["ETH-USD"]}]),
     _with("thresholds[0].pairs", thresholds=[{"deviation": "1%"}]),
     _with("thresholds[0].pairs", thresholds=[_THRESHOLD | {"pairs": []}]),

@@ -165,11 +165,12 @@ class Bidding:
         return FeeLimitError(f"{problem}; {self._advise_on_replacement(fee_max)}")
 
     def _advise_on_replacement(self, fee_max: int) -> str:
-        """Return the limits and funds that outbid a transaction which withstood `fee_max`."""
+        """Return how to replace a pending transaction that no fee up to `fee_max` has outbid."""
         limits = self.limits
         fee = bump(max(fee_max, self.pending.fee if self.pending else 0))
         new_limit = fee if self.pending is not None else bump(limits.active)
-        # Blocks may ignore that limit too, but the asking price may be inflated. Advise neither.
+        # If the endpoint asks for more, no exact limit can be advised: a replacement at `new_limit`
+        # may never be mined, and the asking price may be inflated.
         is_uncertain = self.market.asking_price > new_limit
         amount = "by over 10%" if is_uncertain else f"to {round_up(new_limit, GWEI)} gwei"
 

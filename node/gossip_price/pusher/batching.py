@@ -27,7 +27,7 @@ _EMPTY_PAIR_GAS: Final = 20_000
 _FAILURES_MAX: Final = 24
 #: How long batches stay smaller after the balance or the endpoint's fee cap did not cover one.
 _UNAFFORDABLE_S: Final = 3600
-#: How long batches stay smaller once the endpoint accepts one, after it found another too large.
+#: How long batches stay smaller after the search for a size that the endpoint accepts has ended.
 _TOO_LARGE_S: Final = 120
 #: The contract rejects a round that is further ahead of the block time.
 AHEAD_OF_BLOCK_S: Final = 3600

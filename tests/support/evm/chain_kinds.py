@@ -72,7 +72,8 @@ class BesuRequiredTip(SteadyChain):
     def set_up(self):
         self.base_fee = self.random.choice([0, 7])
         self.tip = self.chain.tip = int(self.draw(0.001, 0.5) * FEE_MAX)
-        self.is_legacy = self.has_legacy_sender = False
+        self.is_legacy = False
+        self.has_legacy_sender = False
         self.chain.overrides["eth_gasPrice"] = lambda _: hex(
             self.base_fee + self.tip if self.has_legacy_sender else 1000
         )

@@ -58,6 +58,13 @@ def run_deploy(tmp_path: Path, monkeypatch):
     return run_on
 
 
+@pytest.fixture
+def fast_clock(monkeypatch):
+    """Advance the clock of `deploy` by 20 s whenever it is read."""
+    clock = count(step=20)
+    monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
+
+
 def test_passing_failure_does_not_lose_the_address(run_deploy, capsys) -> None:
     chain = FailingChain(2 * READ_ATTEMPTS)
     assert run_deploy(chain, "--history") == 0
@@ -280,9 +287,7 @@ def test_low_tip_rises_without_deploying_twice(run_deploy, monkeypatch) -> None:
 @pytest.mark.parametrize(
     ("base", "advice"), [(95, "raise --fee-max to 111 gwei"), (1, "already offers")]
 )
-def test_deadline_names_a_higher_limit_if_that_helps(run_deploy, monkeypatch, capsys, base, advice):
-    clock = count(step=20)
-    monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
+def test_deadline_names_a_higher_limit_if_that_helps(run_deploy, fast_clock, capsys, base, advice):
     chain = FailingChain(0)
     chain.auto_mine = False
     chain.base_fee = base * GWEI
@@ -291,16 +296,14 @@ def test_deadline_names_a_higher_limit_if_that_helps(run_deploy, monkeypatch, ca
 
 
 class CheapCoin(FailingChain):
-    """Asks for 500 gwei, and accepts a lower offer without ever mining it."""
+    """Asks for 500 gwei, but accepts a lower offer."""
 
     def handle(self, method: str, params: list) -> object:
         return hex(500 * GWEI) if method == "eth_gasPrice" else super().handle(method, params)
 
 
 @pytest.mark.parametrize("base", [0, 95], ids=["still bidding", "final offer"])
-def test_first_warning_and_the_error_name_the_asking_price(run_deploy, monkeypatch, capsys, base):
-    clock = count(step=20)
-    monkeypatch.setattr(deploy, "time", Mock(wraps=time, monotonic=lambda: next(clock)))
+def test_first_warning_and_the_error_name_the_asking_price(run_deploy, fast_clock, capsys, base):
     chain = CheapCoin(0)
     chain.auto_mine = False
     chain.base_fee = base * GWEI

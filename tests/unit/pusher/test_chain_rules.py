@@ -127,13 +127,15 @@ def test_fallen_gas_price_is_not_paid_again_as_the_suggested_tip(make_due, tip, 
 
 
 @pytest.mark.parametrize("is_due", [False, True])
-@pytest.mark.parametrize(("gas_price", "tip"), [(500, 0), (0, 500), (100, 0)])
-def test_dry_run_warns_of_a_price_above_the_limit(make_due, is_due, gas_price, tip) -> None:
+@pytest.mark.parametrize(
+    ("gas_price", "tip", "is_warned"), [(500, 0, True), (0, 500, True), (100, 0, False)]
+)
+def test_dry_run_warns_of_a_price_above_the_limit(make_due, is_due, gas_price, tip, is_warned):
     world = make_due(gas_price, tip=tip, dollars=3030 if is_due else 3000)
     pusher = world.start()
     assert (len(pusher.plan()), pusher.status.problems) == (is_due, {})
     warning = pusher.status.warnings.get("low_limit", "")
-    assert "asks for 500 gwei" in warning if gas_price != 100 else not warning
+    assert (bool(warning), "asks for 500 gwei" in warning) == (is_warned, is_warned)
 
 
 def test_base_fee_above_the_limit_does_not_hide_a_higher_minimum(make_due) -> None:

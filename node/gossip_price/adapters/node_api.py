@@ -29,6 +29,7 @@ from gossip_price.adapters.http_body import (
 )
 from gossip_price.adapters.http_client import suggest_ca
 from gossip_price.formats.event_stream import EventParser, EventTooLargeError
+from gossip_price.formats.json_values import is_too_deep
 from gossip_price.parsing.redaction import redact_url, show_url
 from gossip_price.verifier import UnprovenError
 
@@ -39,6 +40,13 @@ _STREAM_BYTES_PER_S: Final = 2 << 20
 _LINE_BYTES_MIN: Final = 1024
 _PROBLEM_BYTES_MAX: Final = 4096
 _CAUSE_CHARS_MAX: Final = 300
+_REMOVE_PATH: Final = (
+    "the node does not know the path in this URL; remove the path, such as /api/v1, and keep only"
+    " a prefix that a proxy strips"
+)
+_REMOVE_QUERY: Final = (
+    "the node does not know a parameter in this URL; remove the query, which starts with ?"
+)
 
 
 class NodeError(UnprovenError):
@@ -61,8 +69,13 @@ class NodeDisconnectError(NodeError):
     """The connection broke, which also happens if the node closes an idle one as it is reused."""
 
 
+class NodeUrlError(NodeError):
+    """The node has rejected the path or query of its own URL. The text quotes neither."""
+
+
 class _Problem(msgspec.Struct):
     detail: str
+    parameter: str | None = None
 
 
 class NodeApi:
@@ -95,6 +108,8 @@ class NodeApi:
 
     def describe(self, error: Exception) -> str:
         """Return an error, which may quote the node, as one short line without credentials."""
+        if isinstance(error, NodeUrlError):
+            return error.detail
         text = error.detail if isinstance(error, NodeError) else str(error) or type(error).__name__
         text = redact_url(text[: 10 * _CAUSE_CHARS_MAX], self._given)
         return "".join(one if one.isprintable() else " " for one in text[:_CAUSE_CHARS_MAX])
@@ -150,15 +165,13 @@ class NodeApi:
         self, path: str, query: Mapping[str, str], headers: Mapping[str, str]
     ) -> AsyncIterator[httpx.Response]:
         try:
-            path = self._prefix + posixpath.join("/api/v1", path)
-            url = self._url.copy_with(path=path).copy_merge_params(query)
+            route = posixpath.join("/api/v1", path)
+            url = self._url.copy_with(path=self._prefix + route).copy_merge_params(query)
             request = httpx.Request("GET", url, headers={**self._headers, **headers})
             async with aclosing(await self._send(request)) as response:
                 status = response.status_code
                 if status != 200 and not (status == 304 and "if-none-match" in headers):
-                    delay_s = parse_retry_after_s(status, response.headers.get("retry-after", ""))
-                    detail = await _explain(response, self._timeout_s)
-                    raise NodeError(f"status {status}{detail}", status, delay_s)
+                    raise await self._make_error(response, route)
                 yield response
         except TimeoutError:
             raise
@@ -167,6 +180,30 @@ class NodeApi:
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             kind = NodeDisconnectError if isinstance(error, DISCONNECTS) else NodeError
             raise kind(f"request failed: {describe_failure(error)}") from None
+
+    async def _make_error(self, response: httpx.Response, route: str) -> NodeError:
+        status = response.status_code
+        delay_s = parse_retry_after_s(status, response.headers.get("retry-after", ""))
+        problem = await _read_problem(response, self._timeout_s)
+        if problem is None:
+            return NodeError(f"status {status}", status, delay_s)
+        if fix := self._find_url_fix(problem, route):
+            return NodeUrlError(f"status {status}: {fix}", status, delay_s)
+        return NodeError(f"status {status}: {problem.detail}", status, delay_s)
+
+    def _find_url_fix(self, problem: _Problem, route: str) -> str | None:
+        """Return the fix if the node says that it received a part of its URL that it does not know.
+
+        A node quotes the path that it received. A real prefix is not in it, since the proxy removes
+        that. If the path is just `route`, the node's release does not have that route.
+        """
+        request, is_unknown_path, _ = problem.detail.partition(": unknown path")
+        has_extra_path = request.endswith(route) and request != f"GET {route}"
+        if is_unknown_path and has_extra_path and self._prefix:
+            return _REMOVE_PATH
+        if "unknown parameter" in problem.detail and problem.parameter in self._url.params:
+            return _REMOVE_QUERY
+        return None
 
 
 def parse_url(url: str) -> httpx.URL:
@@ -180,16 +217,18 @@ def parse_url(url: str) -> httpx.URL:
     raise ValueError("expected one URL that starts with http:// or https://")
 
 
-async def _explain(response: httpx.Response, timeout_s: float) -> str:
+async def _read_problem(response: httpx.Response, timeout_s: float) -> _Problem | None:
     if 300 <= response.status_code < 400:
-        return ": redirects are not followed; use the final URL"
+        return _Problem("redirects are not followed; use the final URL")
     if response.status_code == 407:
-        return ": check the user and password in the proxy's URL"
+        return _Problem("check the user and password in the proxy's URL")
     body = await read_error_body(response, _PROBLEM_BYTES_MAX, timeout_s)
+    if is_too_deep(body):
+        return None
     try:
-        return ": " + msgspec.json.decode(body, type=_Problem).detail
-    except (ValueError, msgspec.MsgspecError, RecursionError):
-        return ""
+        return msgspec.json.decode(body, type=_Problem)
+    except (ValueError, msgspec.MsgspecError):
+        return None
 
 
 def describe_failure(error: Exception) -> str:

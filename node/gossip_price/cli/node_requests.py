@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from gossip_price.adapters.http_client import CA_FIX
-from gossip_price.adapters.node_api import NodeApi, NodeError
+from gossip_price.adapters.node_api import NodeApi, NodeError, NodeUrlError
 from gossip_price.adapters.node_transport import NodeTransport
 from gossip_price.cli.shared_options import add_scheme
 
@@ -37,7 +37,10 @@ class BlockingNode(NodeApi):
 
     def explain(self, error: NodeError, if_busy: str = "retry later") -> str:
         """Return a message with the node, the failure and its fix, without credentials."""
-        if error.detail.endswith(CA_FIX) or error.status == 407:  # these name their own fix
+        names_fix = (
+            isinstance(error, NodeUrlError) or error.detail.endswith(CA_FIX) or error.status == 407
+        )
+        if names_fix:
             return f"{self.origin}: {self.describe(error)}"
         fixes = {None: _CHECK_NODE, 429: if_busy, 503: if_busy}
         return f"{self.origin}: {self.describe(error)}; {fixes.get(error.status, _USE_ADDRESS)}"

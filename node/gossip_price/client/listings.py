@@ -77,13 +77,6 @@ def _select(body: bytes, pairs: Sequence[str]) -> dict[str, dict[str, Any]]:
     if len(body) > PRICE_BYTES_MAX:
         for pair, item in prices.items():
             prices[pair] = {name: item[name] for name in _FIELDS if name in item}
-            if _measure(prices[pair]) > PRICE_BYTES_MAX:
+            if len(json.dumps(prices[pair])) > PRICE_BYTES_MAX:
                 raise NodeError(f"invalid price: it exceeds {PRICE_BYTES_MAX >> 10} KiB")
     return prices
-
-
-def _measure(item: dict[str, Any]) -> float:
-    try:
-        return len(json.dumps(item))
-    except RecursionError:
-        return math.inf

@@ -10,19 +10,33 @@ import json
 from typing import Any, Final, NoReturn
 
 from gossip_price.adapters.node_api import NodeError
+from gossip_price.formats.json_values import is_too_deep
 
 #: Parsing many tiny values takes far more time and memory than their size suggests.
 _CONTAINERS_MAX: Final = 500_000
 _COMMAS_MAX: Final = 2_000_000
+#: The lowest limit that VERIFY-4 allows.
+_DEPTH_MAX: Final = 100
+
+
+def check_structure(body: bytes) -> None:
+    """Raise ValueError if decoding a node's JSON would take too much time, memory or stack.
+
+    A RecursionError does not protect the stack if the application has raised Python's limit, as
+    web3 does. The process would crash instead.
+    """
+    if len(body) > _CONTAINERS_MAX and (
+        body.count(b"[") + body.count(b"{") > _CONTAINERS_MAX or body.count(b",") > _COMMAS_MAX
+    ):
+        raise ValueError("it has too many values")
+    if is_too_deep(body, _DEPTH_MAX):
+        raise ValueError(f"it has more than {_DEPTH_MAX} levels of nesting")
 
 
 def parse_list(body: bytes, field: str, limit: int) -> list[dict[str, Any]]:
     """Return the at most `limit` objects under `field`. Numbers are floats. Raises NodeError."""
     try:
-        if len(body) > _CONTAINERS_MAX and (
-            body.count(b"[") + body.count(b"{") > _CONTAINERS_MAX or body.count(b",") > _COMMAS_MAX
-        ):
-            raise ValueError("it has too many values")
+        check_structure(body)
         value = json.loads(
             body.decode(errors="replace"),
             parse_int=float,

@@ -17,7 +17,7 @@ from gossip_price.adapters.node_api import NodeError
 from gossip_price.client.chain import Signatures, format_hash
 from gossip_price.client.epochs import EpochTracker
 from gossip_price.client.errors import ClientError
-from gossip_price.client.lists import parse_list
+from gossip_price.client.lists import check_structure, parse_list
 from gossip_price.evm.calldata import prepare_update
 from gossip_price.formats.price_json import PROOF_HASHES_MAX
 from gossip_price.network.document import INTEGER_MAX, Document
@@ -111,6 +111,7 @@ class _Quorum(NamedTuple):
 def skim_rounds(body: bytes) -> list[tuple[str, float]] | None:
     """Return each price's pair and round much faster than `list_prices`, or None if in doubt."""
     try:
+        check_structure(body)
         claims = msgspec.json.decode(body, type=_ClaimsJson).prices
     except (msgspec.MsgspecError, ValueError, RecursionError):
         return None

@@ -78,13 +78,23 @@ def check_limits(
     ):
         if count > limit:
             raise ValueError(f"exceeds the limit of {limit:,} {unit} in one JSON document; {fix}")
-    unescaped = text.encode("ascii", "replace").replace(b"\\\\", b"").replace(b'\\"', b"")
-    structure = unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
-    brackets = re.sub(rb'(?:"[^"]*"?)++', b"", structure)[: 2 * opened]  # outside strings
-    if any(depth > DEPTH_MAX for depth in accumulate(map(_DEPTH_STEPS.__getitem__, brackets))):
+    if is_too_deep(text.encode("ascii", "replace")):
         raise ValueError(
             f"exceeds the limit of {DEPTH_MAX} levels of nesting; check that it is the right file"
         )
+
+
+def is_too_deep(raw: bytes, depth_max: int = DEPTH_MAX) -> bool:
+    """Return whether a decoder could nest more than `depth_max` levels in this JSON, in UTF-8.
+
+    The JSON need not be valid. Limit its number of objects and lists first, as each takes time.
+    """
+    unescaped = raw.replace(b"\\\\", b"").replace(b'\\"', b"")
+    structure = unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
+    opened = structure.count(b"{") + structure.count(b"[")
+    brackets = re.sub(rb'(?:"[^"]*"?)++', b"", structure)[: 2 * opened]  # outside strings
+    depths = accumulate(map(_DEPTH_STEPS.__getitem__, brackets))
+    return max(depths, default=0) > depth_max
 
 
 def describe_json_error(error: Exception, lines_before: int = 0) -> str:

@@ -29,7 +29,7 @@ def make_site(
     machine: Any = SimpleNamespace(
         find_proven=node.find_proven,
         find_settled=node.find_settled,
-        get_handover=node.handovers.get,
+        get_handover=lambda epoch: node.handovers.get(epoch, ()),
         describe_presence=lambda now: (),
         describe_adoption=lambda presences, now: None,
         describe_completeness=lambda now: completeness,
@@ -48,7 +48,7 @@ def make_site(
         journal=node.journal,
         restored=node.journal.load(),
         database_url=database_url,
-        has_database=database_url is not _refuse_database,
+        has_database=database_url is not refuse_database,
         get_sources=cache(lambda: [make_source(PRESETS["coinbase"])]),
         **options,
     )
@@ -59,7 +59,7 @@ class WiredNode(ApiNode):
 
     def start_site(self) -> None:
         """Create `site` from the journal."""
-        self.site = make_site(self, _refuse_database)
+        self.site = make_site(self, refuse_database)
 
     def observe(self, *notes: Diagnostic) -> None:
         for note in notes:
@@ -75,5 +75,5 @@ class WiredNode(ApiNode):
             self.observe(make_diagnostic(kind, self.network, signed))
 
 
-def _refuse_database() -> str:
+def refuse_database() -> str:
     raise StoreUnavailableError("no database is configured")

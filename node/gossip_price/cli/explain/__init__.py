@@ -14,7 +14,7 @@ from contextlib import aclosing
 import msgspec
 from rich.console import Console
 
-from gossip_price.adapters.node_api import NodeError
+from gossip_price.adapters.node_api import NodeError, NodeUrlError
 from gossip_price.cli.explain.screen import show
 from gossip_price.cli.node_requests import BlockingNode
 from gossip_price.cli.overview.responses import MALFORMED, RESPONSE_BYTES_MAX, TIMEOUT_S
@@ -136,6 +136,8 @@ async def _ask(url: str, pair: str, unix_s: int | None) -> Answer:
             await asyncio.sleep(0)  # setting up the other nodes must not use this one's timeout
             body, _ = await node.request(PATH, query)
         view = msgspec.json.decode(body, type=Evidence)
+    except NodeUrlError as error:
+        return Answer(node.origin, problem=node.describe(error))
     except NodeError as error:
         return Answer(node.origin, problem=_explain_failure(error.status, node.describe(error)))
     except MALFORMED as error:

@@ -7,6 +7,7 @@ import json
 import random
 import statistics
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -85,8 +86,8 @@ class Nodes:
 
     def start_feed(self) -> None:
         """Start the price source. Without it, the nodes sign nothing new."""
-        pairs = self._history.document.pairs
-        self._spawn(make_feed_child(COMMAND, make_environment(), self._layout, pairs))
+        network_path = self._history.network_path
+        self._spawn(make_feed_child(COMMAND, make_environment(), self._layout, network_path))
 
     def start(self, *numbers: int) -> None:
         """Start nodes and wait until they respond. Number 0 is the bootstrap node."""
@@ -184,14 +185,13 @@ class Run(NamedTuple):
     output: str
 
 
-def run_command(*arguments: str | Path) -> Run:
-    """Run `gossip-price` with these arguments. Exits with its output if it fails."""
+def run_command(*arguments: str | Path, python: str = sys.executable) -> Run:
+    """Run the checkout's `gossip-price` with `python`. Exits with its output if it fails."""
+    command = [python, "-m", "gossip_price", *arguments]
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as errors:
         began_s = time.monotonic()
         peak = 0
-        with psutil.Popen(
-            [*COMMAND, *arguments], env=make_environment(), stdout=output, stderr=errors
-        ) as process:
+        with psutil.Popen(command, env=make_environment(), stdout=output, stderr=errors) as process:
             while process.poll() is None:
                 with suppress(psutil.NoSuchProcess):
                     family = [process, *process.children(recursive=True)]

@@ -124,7 +124,7 @@ def start(tmp_path):
 
 
 async def read_banner(up):
-    """Return the trusted hash and the client command."""
+    """Return the trusted hash and the `price` command."""
     return (await up.wait_for(r"\ntrusted hash (0x\w{64})\n.*?\n\n(.*?)\n\nPress")).groups()
 
 
@@ -142,7 +142,7 @@ async def wait_for_new_prices(streams, page):
 
 async def check_price_commands(start, examples):
     """Run the examples of `gossip-price price`, and remove them from `examples`."""
-    for name in ("price-readme", "price-tour", "price-clients"):
+    for name in ("price-readme", "price-tour", "price-clients", "price-banner"):
         command = start(name, examples.pop(name))
         await command.finish()
         assert re.fullmatch(f"{PRICE}Z\n", command.log.read_text())
@@ -159,7 +159,8 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
     run_network = examples.pop("cors").replace("make run", f"exec gossip-price up {options}")
     up = start("up", run_network)
     install = start("install", examples.pop("install"))
-    trust, client = await read_banner(up)
+    trust, offered = await read_banner(up)
+    examples["price-banner"] = offered
     examples = {name: re.sub(r"0x[0-9a-f]{64}", trust, text) for name, text in examples.items()}
     await install.finish()
 
@@ -174,7 +175,6 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
         run("asyncio", "python", "asynchronous.py", "python"),
         run("readme", "python", "readme.py", "python"),
         run("node", "node", "prices.mjs", "app"),
-        start("banner", client, "elsewhere"),
     ]
     (tmp_path / "app/index.html").write_text(examples.pop("page"))
     await start("serve", examples.pop("serve"), "app").wait_for("Serving")
@@ -221,7 +221,7 @@ async def test_examples_print_verified_prices_and_survive_outages(start, tmp_pat
         changed = run_command("network", "next", str(file), *change)
         assert changed.returncode == 0, changed.stderr
         await asyncio.sleep(json.loads(file.read_text())["epochs"][-1]["start"] - time.time())
-        newer_trust, client = await read_banner(start("up-again", run_network))
+        newer_trust, offered = await read_banner(start("up-again", run_network))
         assert newer_trust != trust
-        await start("banner-again", client, "elsewhere").wait_for(r"BTC-USD \d")
+        await start("banner-again", f"until {offered}; do sleep 0.2; done").wait_for(r"BTC-USD \d")
         await wait_for_new_prices(streams, page)

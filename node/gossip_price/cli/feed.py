@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import asyncio
 import sys
-import time
+from pathlib import Path
 
 from gossip_price.cli.shared_options import add_pairs_option
 from gossip_price.localnet.feed import (
@@ -26,6 +26,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         parser, "whose currencies to include in every response", "only the built-in currencies"
     )
     parser.add_argument("listed", nargs="*", type=str.upper, help=argparse.SUPPRESS)  # as --pairs
+    parser.add_argument("--network", type=Path, help=argparse.SUPPRESS)  # for `up`
     parser.add_argument(
         "--host", default="127.0.0.1", help="address to listen on (default: %(default)s)"
     )
@@ -68,7 +69,7 @@ def run(options: argparse.Namespace) -> int:
         starts.update(parse_start(text.upper()) for text in options.start)
         listed = parse_currencies([*options.pairs, *options.listed])
         walk = Walk(starts, listed=listed, seed=options.seed, volatility=options.volatility)
-        return asyncio.run(_serve(f"{options.host}:{options.port}", walk))
+        return asyncio.run(_serve(f"{options.host}:{options.port}", walk, options.network))
     except ValueError as error:
         print(f"gossip-price feed: {error}", file=sys.stderr)
         return 2
@@ -77,11 +78,9 @@ def run(options: argparse.Namespace) -> int:
         return 1
 
 
-async def _serve(address: str, walk: Walk) -> int:
+async def _serve(address: str, walk: Walk, network_file: Path | None = None) -> int:
     stop = catch_signals()
-    # The first rates take 20 times as long as later ones, which would exceed a short round.
-    walk.compute_rates("USD", int(time.time()))
-    server = make_feed_server(address, walk)
+    server = make_feed_server(address, walk, network_file=network_file)
     await server.start()
     # `up` parses this line, so it must contain only the URL.
     print(server.url, flush=True)

@@ -38,16 +38,6 @@ QUERY: Final = (
     " jsonb_array_length(sign_data) AS signatures FROM prices WHERE epoch IN ({epochs})"
     " ORDER BY prices.round DESC LIMIT 10"
 )
-#: The banner's client. Its lines fit in 80 columns, so copying them adds no line breaks. It saves
-#: no state, which would tie the working directory to one hash.
-_CLIENT: Final = """
-from gossip_price.client import Client
-nodes = [{nodes}]
-trust = "{trust}"
-with Client(nodes, trust) as client:
-    for price in client.stream("{pair}"):
-        print(price.pair, price.price, price.time)
-"""
 _NAME: Final = "gossip-price"
 
 
@@ -92,9 +82,9 @@ def make_lines(start: Start, now_s: int) -> list[str]:
         ),
         "",
         f"trusted hash {_get_trusted_hash(start.network, now_s)}",
-        "To print verified prices, paste this into another terminal:",
+        "Once a round is proven, run this in another terminal to verify its price:",
         "",
-        *make_client_command(start, now_s).splitlines(),
+        *make_price_command(start, program, now_s).splitlines(),
         "",
         describe_first_price(start.network, first, now_s),
         "",
@@ -121,17 +111,19 @@ def make_fields(start: Start, now_s: int) -> dict[str, Any]:
     }
 
 
-def make_client_command(start: Start, now_s: int) -> str:
-    """Return a shell command that prints the network's verified prices until it is interrupted."""
+def make_price_command(start: Start, program: str, now_s: int) -> str:
+    """Return a shell command that prints a verified price of the network.
+
+    `program` is the result of `describe_program`. The command takes three short lines, because
+    copying a line that the terminal has wrapped can break it.
+    """
     chain = EpochChain(start.network.file.epochs)
     active = chain.get_current(now_s).listed_pairs
-    code = _CLIENT.format(
-        nodes=", ".join(f'"{url}"' for url in _list_member_urls(start.network, start.layout)[:2]),
-        trust=_get_trusted_hash(start.network, now_s),
-        # An announced epoch may add and remove pairs.
-        pair=next((pair for pair in active if pair in chain.newest.pairs), active[0]),
-    )
-    return f"{shlex.quote(sys.executable)} -uc {shlex.quote(code)}"
+    # An announced epoch may add and remove pairs.
+    pair = next((pair for pair in active if pair in chain.newest.pairs), active[0])
+    urls = " ".join(_list_member_urls(start.network, start.layout)[:2])
+    trust = _get_trusted_hash(start.network, now_s)
+    return f"{program} price {pair} \\\n  --url {urls} \\\n  --trust {trust}"
 
 
 def _get_trusted_hash(network: LocalNetwork, now_s: int) -> str:

@@ -5,7 +5,7 @@ function of seed, currency and second. All requests in the same second therefore
 from any process and across restarts.
 
 Any currency can be requested as the base. A response lists rates for the built-in currencies and
-for those named at startup.
+for those named at startup or in the network file.
 """
 
 from __future__ import annotations
@@ -16,9 +16,11 @@ import operator
 import random
 import re
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from decimal import ROUND_HALF_EVEN, Decimal, localcontext
 from functools import lru_cache
+from pathlib import Path
 from typing import Final
 
 from starlette.applications import Starlette
@@ -27,8 +29,9 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from gossip_price.adapters.network_file import read_network
 from gossip_price.api.http.server import AppServer
-from gossip_price.network.document import PAIR_PATTERN, SYMBOL_PATTERN
+from gossip_price.network.document import PAIR_PATTERN, SYMBOL_PATTERN, DocumentError
 
 #: The name of the source through which `up` reads this feed.
 SOURCE_NAME: Final = "simulated"
@@ -71,6 +74,18 @@ def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
     return tuple(currency for pair in pairs for currency in pair.split("-"))
 
 
+def _read_currencies(network_file: Path) -> tuple[str, ...]:
+    """Return the currencies of every epoch. Raises OSError and DocumentError."""
+    status = network_file.stat()
+    return _read_version(network_file, (status.st_ino, status.st_size, status.st_ctime_ns))
+
+
+@lru_cache(maxsize=1)
+def _read_version(network_file: Path, _version: Hashable) -> tuple[str, ...]:
+    epochs = read_network(network_file).epochs
+    return parse_currencies(sorted({pair for epoch in epochs for pair in epoch.listed_pairs}))
+
+
 def parse_start(text: str) -> tuple[str, Decimal]:
     """Parse a --start value such as `ETH-USD=3000` into (ETH, 3000). Raises ValueError."""
     match = _START.fullmatch(text)
@@ -101,14 +116,23 @@ class Walk:
                 f"volatility: got {volatility}, expected 0 to 1 (1 means 100% per hour)"
             )
         self._starts = {**starts, _DOLLAR: Decimal(1)}
-        self._listed = tuple(sorted({*self._starts, *listed}))
         self._seed = seed
         self._volatility = volatility
+        self._set_listed({*self._starts, *listed})
+
+    def _set_listed(self, currencies: Iterable[str]) -> None:
+        self._listed = tuple(sorted(currencies))
         self._listed_starts = [float(self._get_start(currency)) for currency in self._listed]
         #: Each layer's heights for the listed currencies, at the two points last used.
         self._heights: dict[int, dict[int, list[float]]] = {}
         #: The second for which the listed currencies' values were last computed, and those values.
         self._values: tuple[int, list[Decimal]] | None = None
+
+    def add_listed(self, currencies: Iterable[str]) -> None:
+        """Include these currencies in every set of rates from now on. No price changes."""
+        listed = {*self._listed, *currencies}
+        if len(listed) > len(self._listed):
+            self._set_listed(listed)
 
     def compute_value(self, currency: str, unix_s: int) -> Decimal:
         """Return the currency's USD price at `unix_s`, to 8 significant digits."""
@@ -224,12 +248,27 @@ def make_feed_app(
     )
 
 
-def make_feed_server(address: str, walk: Walk, now_s: Callable[[], float] = time.time) -> AppServer:
-    """Return an HTTP server for `walk` at `address` (host:port).
+def make_feed_server(
+    address: str,
+    walk: Walk,
+    now_s: Callable[[], float] = time.time,
+    *,
+    network_file: Path | None = None,
+) -> AppServer:
+    """Return an HTTP server for `walk` at `address` (host:port). The caller starts and closes it.
 
-    The caller starts and closes it.
+    Responses also list the currencies of `network_file`, including those that are added later.
     """
-    return AppServer(address, make_feed_app(walk.compute_rates, now_s))
+
+    def compute_rates(base: str, unix_s: int) -> dict[str, str]:
+        if network_file is not None:
+            with suppress(OSError, DocumentError):  # the nodes report an unusable file
+                walk.add_listed(_read_currencies(network_file))
+        return walk.compute_rates(base, unix_s)
+
+    # The first rates take 20 times as long as later ones, which would exceed a short round.
+    compute_rates(_DOLLAR, int(now_s()))
+    return AppServer(address, make_feed_app(compute_rates, now_s))
 
 
 def _refuse(status: int, error_id: str, message: str) -> Response:

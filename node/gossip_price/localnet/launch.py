@@ -190,7 +190,7 @@ class Launch:
         )
         stack.callback(configuration_error.cancel)
         if not prices.variables:
-            url = await self._start_feed(layout, pairs, configuration_error)
+            url = await self._start_feed(layout, directory.network_path, configuration_error)
             source = make_coinbase_like(SOURCE_NAME, url, simulated=True)
             prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
         record_kind(directory.path, existing, prices.kind)
@@ -340,11 +340,11 @@ class Launch:
     async def _start_feed(
         self,
         layout: Layout,
-        pairs: Sequence[str],
+        network_path: Path,
         configuration_error: asyncio.Task[ChildConfigurationError],
     ) -> str:
         self._supervisor.start(
-            processes.make_feed_child(self._command, self._environment, layout, pairs)
+            processes.make_feed_child(self._command, self._environment, layout, network_path)
         )
         waiting: tuple[asyncio.Future[Any], ...] = (self._feed_url, configuration_error)
         await asyncio.wait(waiting, timeout=FEED_START_S, return_when=asyncio.FIRST_COMPLETED)

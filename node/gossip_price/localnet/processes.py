@@ -41,12 +41,12 @@ class Layout:
 
 
 def make_feed_child(
-    command: Sequence[str], environment: Mapping[str, str], layout: Layout, pairs: Sequence[str]
+    command: Sequence[str], environment: Mapping[str, str], layout: Layout, network_path: Path
 ) -> Child:
     """Describe the simulated feed's process. Its port is fixed, so its URL survives restarts."""
     return Child(
         name="feed",
-        command=(*command, "feed", "--port", str(layout.feed_port), *pairs),
+        command=(*command, "feed", "--port", str(layout.feed_port), f"--network={network_path}"),
         environment=environment,
         stage=1,
         grace_s=HELPER_GRACE_S,

@@ -405,9 +405,9 @@ def test_generated_environments_are_valid_node_settings(tmp_path: Path) -> None:
         assert SECRET not in repr(child)
 
 
-def test_feed_command_includes_the_networks_pairs() -> None:
-    child = make_feed_child(COMMAND, {}, LAYOUT, ("ETH-USD", "ETH-XAU"))
-    assert child.command[1:] == ("feed", "--port", "21005", "ETH-USD", "ETH-XAU")
+def test_feed_command_names_the_network_file() -> None:
+    child = make_feed_child(COMMAND, {}, LAYOUT, Path("/data/network.json"))
+    assert child.command[1:] == ("feed", "--port", "21005", "--network=/data/network.json")
 
 
 @pytest.mark.parametrize(

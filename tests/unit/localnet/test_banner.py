@@ -23,11 +23,11 @@ from gossip_price.localnet.banner import (
     describe_program,
     list_addresses,
     list_processes,
-    make_client_command,
     make_fields,
     make_hints,
     make_labels,
     make_lines,
+    make_price_command,
 )
 from gossip_price.localnet.data_directory import DataDirectory, LocalNetwork
 from gossip_price.localnet.processes import Layout
@@ -130,10 +130,12 @@ def test_client_trusts_the_active_epoch_and_streams_a_pair_that_is_priced(
         trust = f"0x{active.hash.hex()}"
         assert f"trusted hash {trust}" in make_lines(start, now)
         assert make_fields(start, now)["trusted_hash"] == trust
-        *_, code = shlex.split(make_client_command(start, now))
-        assert f'trust = "{trust}"' in code
-        assert f'stream("{pair}")' in code
-        assert max(map(len, code.splitlines())) < 80
+        command = make_price_command(start, ".venv/bin/gossip-price", now)
+        assert shlex.split(command.replace("\\\n", "")) == [
+            *(".venv/bin/gossip-price", "price", pair),
+            *("--url", "http://127.0.0.1:8081", "http://127.0.0.1:8082", "--trust", trust),
+        ]
+        assert max(map(len, command.splitlines())) < 80
 
 
 def test_tour_shows_the_same_query_as_the_banner() -> None:

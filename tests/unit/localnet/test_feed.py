@@ -1,11 +1,15 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
+from contextlib import aclosing
 from decimal import Decimal
+from itertools import count
 
 import httpx
 import pytest
+from msgspec.structs import replace
 
+from gossip_price.adapters.network_file import write_network
 from gossip_price.adapters.sources import HttpPriceSource
 from gossip_price.cli import feed as command
 from gossip_price.cli import run
@@ -16,6 +20,8 @@ from gossip_price.localnet.feed import (
     parse_start,
 )
 from gossip_price.markets.presets import make_coinbase_like
+from gossip_price.network.document import NetworkFile
+from support.protocol.networks import make_network
 from support.sources.canned_server import ManualClock
 
 NOW_S = 1_700_000_000
@@ -29,6 +35,40 @@ async def feed() -> AsyncIterator[httpx.AsyncClient]:
     async with httpx.AsyncClient(base_url=server.url, trust_env=False) as client:
         yield client
     await server.aclose()
+
+
+async def test_lists_the_currencies_that_the_network_file_gains(tmp_path) -> None:
+    first = make_network(4, pairs=("ETH-USD", "OLD-USD")).document
+    second = replace(
+        first,
+        epoch=2,
+        previous=f"0x{first.hash.hex()}",
+        start=first.start + 100 * first.interval,
+        pairs=("ETH-USD", "NEW-USD"),
+    )
+    file = tmp_path / "network.json"
+    write_network(file, NetworkFile((first,)))
+    seconds = count(NOW_S)
+    server = make_feed_server("127.0.0.1:0", Walk(), lambda: next(seconds), network_file=file)
+    await server.start()
+    async with aclosing(server), httpx.AsyncClient(base_url=server.url, trust_env=False) as client:
+
+        async def list_added() -> set[str]:
+            rates = (await client.get("/v2/exchange-rates")).json()["data"]["rates"]
+            return rates.keys() - {*DEFAULT_STARTS, "USD"}
+
+        assert await list_added() == {"OLD"}
+        write_network(file, NetworkFile((first, second)))
+        assert await list_added() == {"OLD", "NEW"}
+        file.write_text("{")
+        assert await list_added() == {"OLD", "NEW"}
+
+
+def test_added_currency_changes_no_price() -> None:
+    walk = Walk()
+    walk.compute_rates("USD", NOW_S)
+    walk.add_listed(["AAA"])
+    assert walk.compute_rates("USD", NOW_S) == Walk(listed=["AAA"]).compute_rates("USD", NOW_S)
 
 
 async def test_response_has_coinbase_format(feed: httpx.AsyncClient) -> None:

@@ -27,6 +27,7 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-python@v6
         with: { python-version: "3.11" }
+      - uses: mamba-org/setup-micromamba@v2
       # The short tests run nightly too: a new release of a dependency can break them.
       - run: make test-install MARKERS="$MARKERS or not long"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -36,6 +37,9 @@ def run(space: Workspace) -> None:
             show(f"verify {kind} --jobs 1", serial)
             gains = (one.wall_s / every.wall_s for one, every in zip(serial, parallel, strict=True))
             figures.add("speed on all cores against one job", *gains)
+            if python := space.options.other_python:
+                others = [_verify(*file, python=python) for file in files]
+                show(f"verify {kind} with --other-python", others)
         for _, path in files:
             path.unlink()
     figures.note("times include start-up; RSS is the sum over a command's processes")
@@ -46,8 +50,9 @@ def _export(sample: Sample, path: Path) -> Run:
     return run_command("export", path, "--database", sample.database.url, "--network", network)
 
 
-def _verify(sample: Sample, path: Path, *options: str) -> Run:
-    done = run_command("verify", path, "--network", sample.history.network_path, "--json", *options)
+def _verify(sample: Sample, path: Path, *options: str, python: str = sys.executable) -> Run:
+    network = sample.history.network_path
+    done = run_command("verify", path, "--network", network, "--json", *options, python=python)
     result = json.loads(done.output)
     assert (result["proven"], result["rows"]) == (True, sample.rows), result
     return done

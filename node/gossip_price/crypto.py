@@ -2,6 +2,9 @@
 
 The module is independent of the oracle protocol; callers supply struct types and values. It follows
 EIP-712 (typed structured data), RFC 6979 (deterministic nonces) and EIP-2 (low s).
+
+Signatures use libsecp256k1, through coincurve. On the Python versions that coincurve does not
+support, `pure_recovery` checks signatures instead, and nothing can use a private key.
 """
 
 from __future__ import annotations
@@ -10,10 +13,16 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache, partial
+from importlib.util import find_spec
 from typing import Final
 
 import sha3
-from coincurve import PrivateKey, PublicKey
+
+_HAS_COINCURVE: Final = find_spec("coincurve") is not None
+if _HAS_COINCURVE:
+    from coincurve import PrivateKey, PublicKey
+else:
+    from gossip_price import pure_recovery
 
 SIGNATURE_LENGTH: Final = 65
 #: Order of the secp256k1 group (SEC 2, section 2.4.1).
@@ -183,9 +192,21 @@ def compute_address(public_key: bytes) -> bytes:
     return keccak256(public_key[1:])[-20:]
 
 
+def require_coincurve() -> None:
+    """Raise ModuleNotFoundError unless coincurve is installed. Call it before handling a key."""
+    if not _HAS_COINCURVE:
+        raise ModuleNotFoundError("No module named 'coincurve'", name="coincurve")
+
+
+def load_private_key(secret: bytes) -> PrivateKey:
+    """Return coincurve's object for a 32-byte private key. Raises ModuleNotFoundError."""
+    require_coincurve()
+    return PrivateKey(secret)
+
+
 def get_address(secret: bytes) -> bytes:
     """Return the 20-byte address of a 32-byte private key."""
-    return compute_address(PrivateKey(secret).public_key.format(compressed=False))
+    return compute_address(load_private_key(secret).public_key.format(compressed=False))
 
 
 def sign(secret: bytes, digest: bytes) -> bytes:
@@ -195,7 +216,7 @@ def sign(secret: bytes, digest: bytes) -> bytes:
 
 def make_signer(secret: bytes) -> Callable[[bytes], bytes]:
     """Return `sign` for one key. Loading a key costs twice as much as a signature."""
-    key = PrivateKey(secret)
+    key = load_private_key(secret)
 
     def sign_digest(digest: bytes) -> bytes:
         raw = key.sign_recoverable(digest, hasher=None)
@@ -220,11 +241,16 @@ def recover(digest: bytes, signature: bytes) -> bytes:
     if int.from_bytes(signature[32:64], "big") > _HALF_ORDER:
         raise SignatureError("s is in the upper half of the curve's order")
     try:
-        public_key = PublicKey.from_signature_and_message(
-            signature[:64] + bytes([v - _ELECTRUM_OFFSET]), digest, hasher=None
-        )
+        public_key = _recover_public_key(digest, signature[:64] + bytes([v - _ELECTRUM_OFFSET]))
     except (MemoryError, RecursionError):
         raise  # these say nothing about the signature
     except Exception as error:  # coincurve raises a bare Exception for invalid r and s.
         raise SignatureError("r and s do not recover to a public key") from error
-    return compute_address(public_key.format(compressed=False))
+    return compute_address(public_key)
+
+
+def _recover_public_key(digest: bytes, signature: bytes) -> bytes:
+    if not _HAS_COINCURVE:
+        return pure_recovery.recover_public_key(digest, signature)
+    public_key = PublicKey.from_signature_and_message(signature, digest, hasher=None)
+    return public_key.format(compressed=False)

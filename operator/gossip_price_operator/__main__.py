@@ -16,8 +16,11 @@ def main() -> int:
 
 def _run() -> int:
     become_service()
-    # The import takes seconds, so the signal handlers are installed first.
+    # The imports take seconds, so the signal handlers are installed first.
     try:
+        from gossip_price.crypto import require_coincurve  # noqa: PLC0415  # see above
+
+        require_coincurve()  # the operator creates keys
         from gossip_price_operator.process import app  # noqa: PLC0415  # see above
     except ModuleNotFoundError as error:
         from gossip_price.system.extras import report_missing  # noqa: PLC0415  # rarely needed

@@ -55,6 +55,8 @@ EXTRAS: Final = {
     "simulate": ("local",),
     "feed": ("node",),
 }
+#: The commands that always handle private keys, and that no missing extra would stop.
+_HANDLING_KEYS: Final = ("keys", "backup", "restore")
 #: What Python raises when it runs out of heap or stack.
 MEMORY_ERRORS: Final = (MemoryError, RecursionError)
 OUT_OF_MEMORY: Final = "out of memory; raise the memory limit, or use a smaller input"
@@ -141,5 +143,9 @@ def _dispatch(chosen: str, arguments: Sequence[str]) -> int:
     if chosen in commands:
         load_command(chosen, commands[chosen])
     options = parser.parse_args(arguments)
+    if chosen in _HANDLING_KEYS:
+        from gossip_price.crypto import require_coincurve  # noqa: PLC0415  # slows down --help
+
+        require_coincurve()  # before the command changes anything
     code: int = options.run(options)
     return code

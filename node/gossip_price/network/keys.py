@@ -3,6 +3,9 @@
 An address is an Ethereum address: the last 20 bytes of the keccak hash of the public key, written
 as in EIP-55. A peer ID is the base58btc multihash of the protobuf-encoded public key. It is
 computed without libp2p so that the operator image does not depend on that library.
+
+Every private key comes from `generate_secret` or `parse_secret`. Both raise ModuleNotFoundError
+without coincurve, because eth-keyfile would then pass the key to code that is not constant-time.
 """
 
 from __future__ import annotations
@@ -14,9 +17,8 @@ from functools import lru_cache
 from typing import Final
 
 import base58
-from coincurve import PrivateKey
 
-from gossip_price.crypto import CURVE_ORDER, keccak256
+from gossip_price.crypto import CURVE_ORDER, keccak256, load_private_key, require_coincurve
 
 #: Protobuf header of PublicKey{Type: Secp256k1 (2), Data: 33 bytes} (libp2p peer ID specification).
 _PUBLIC_KEY_PREFIX: Final = bytes.fromhex("08021221")
@@ -42,6 +44,7 @@ class KeyFormatError(ValueError):
 
 def generate_secret() -> bytes:
     """Generate a 32-byte secp256k1 private key from the system's secure random source."""
+    require_coincurve()
     while True:
         secret = secrets.token_bytes(32)
         if 0 < int.from_bytes(secret, "big") < CURVE_ORDER:
@@ -50,6 +53,7 @@ def generate_secret() -> bytes:
 
 def parse_secret(text: str) -> bytes:
     """Parse a private key of 64 hex digits with an optional 0x. Errors never include the key."""
+    require_coincurve()
     digits = text.strip().removeprefix("0x")
     if re.fullmatch(r"[0-9a-fA-F]{64}", digits) is None:
         raise KeyFormatError("a private key must be 64 hexadecimal digits")
@@ -88,7 +92,7 @@ def parse_address(text: str) -> bytes:
 
 def compute_peer_id(secret: bytes) -> str:
     """Return the libp2p peer ID (`16Uiu2…`) of a secp256k1 identity key."""
-    public_key = PrivateKey(secret).public_key.format(compressed=True)
+    public_key = load_private_key(secret).public_key.format(compressed=True)
     return str(base58.b58encode(_IDENTITY_PREFIX + _PUBLIC_KEY_PREFIX + public_key), "ascii")
 
 

@@ -19,12 +19,17 @@ from urllib.parse import unquote, urlsplit
 
 _PROJECT: Final = "gossip-price"
 _NEVER_OPTIONAL: Final = {"", "gossip_price", "gossip_price_operator", *sys.stdlib_module_names}
+#: The first Python that coincurve does not support, as in the markers of pyproject.toml.
+WITHOUT_COINCURVE: Final = (3, 14)
+#: What the other extras offer needs coincurve.
+_EXTRAS_FOR_ANY_PYTHON: Final = {"client", "parquet"}
 
 
 def report_missing(error: ModuleNotFoundError, program: str, extras: Sequence[str]) -> int:
     """Print one line that says how to install the `extras` of `program`; return exit code 2.
 
-    Raises `error` again if no extra could provide the module.
+    If they cannot work on this Python, the line names the versions on which they do. Raises `error`
+    again if no extra could provide the module.
     """
     sys.stderr.write(describe_missing(error, program, extras) + "\n")
     return 2
@@ -33,7 +38,16 @@ def report_missing(error: ModuleNotFoundError, program: str, extras: Sequence[st
 def describe_missing(error: ModuleNotFoundError, program: str, extras: Sequence[str]) -> str:
     """Return the line that `report_missing` prints. Raises as it does."""
     package = (error.name or "").partition(".")[0]
-    if not extras or package in _NEVER_OPTIONAL:
+    if package in _NEVER_OPTIONAL:
+        raise error
+    needs_coincurve = package == "coincurve" or not _EXTRAS_FOR_ANY_PYTHON.issuperset(extras)
+    if needs_coincurve and sys.version_info >= WITHOUT_COINCURVE:
+        running = ".".join(map(str, sys.version_info[:2]))
+        return (
+            f"{program}: needs Python 3.11 to 3.13, because the signature library coincurve does"
+            f" not support {running}; install gossip-price with one of those versions"
+        )
+    if not extras:
         raise error
     # A build leaves metadata in the source tree too; only the installed copy has an INSTALLER.
     found = metadata.distributions(name=_PROJECT)

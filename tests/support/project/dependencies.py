@@ -20,8 +20,8 @@ def list_declared(extras):
 
 
 def resolve(extras):
-    """Return the names of the direct and transitive requirements."""
-    pending = list_declared(extras)
+    """Return the names of the direct and transitive requirements on this Python."""
+    pending = [one for one in list_declared(extras) if not one.marker or one.marker.evaluate()]
     seen = set()
     while pending:
         requirement = pending.pop()

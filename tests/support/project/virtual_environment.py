@@ -3,18 +3,18 @@
 import os
 import shlex
 import subprocess
-import venv
+import sys
 
 TIMEOUT_S = 900
 
 
 class VirtualEnvironment:
-    def __init__(self, path, *requirements):
+    def __init__(self, path, *requirements, python=sys.executable):
         self.path = path
-        venv.create(path, with_pip=True, symlinks=True)
         ignored = ("GP_", "GPO_", "PYTHON", "PIP_CONSTRAINT", "VIRTUAL_ENV")
         self.environ = {k: v for k, v in os.environ.items() if not k.startswith(ignored)}
         self.environ["PIP_COMPILE"] = "false"  # most installed modules are never imported
+        subprocess.run([python, "-m", "venv", path], env=self.environ, check=True)
         self.run("python", "-m", "pip", "install", *requirements)
 
     def start(self, program, *arguments, **environ):

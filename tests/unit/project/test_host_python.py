@@ -2,10 +2,8 @@
 
 import re
 
-from packaging.specifiers import SpecifierSet
-
+from gossip_price.system.extras import WITHOUT_COINCURVE
 from support.manual import read_block
-from support.project.dependencies import PROJECT
 
 
 def read_uv_commands():
@@ -15,7 +13,7 @@ def read_uv_commands():
 def test_downloaded_python_is_supported():
     versions = set(re.findall(r" (3\.\d+)\b", read_uv_commands()))
     assert len(versions) == 1
-    assert versions.pop() in SpecifierSet(PROJECT["requires-python"])
+    assert (3, 11) <= tuple(map(int, versions.pop().split("."))) < WITHOUT_COINCURVE
 
 
 def test_downloaded_python_is_outside_the_directories_that_the_units_hide():

@@ -4,6 +4,7 @@ These tests hide coincurve. tests/install/test_newest_python.py uses a Python th
 """
 
 import importlib
+import os
 import random
 import subprocess
 import sys
@@ -15,7 +16,7 @@ from gossip_price import crypto, pure_recovery
 from gossip_price.adapters.keyfiles import make_keys
 from gossip_price.crypto import CURVE_ORDER, SignatureError
 from gossip_price.system.extras import WITHOUT_COINCURVE
-from support.localnet.live_network import make_environment
+from support.localnet.live_network import ROOT
 from support.project.dependencies import list_declared
 
 FIELD_SIZE = 2**256 - 2**32 - 977
@@ -115,7 +116,7 @@ def test_command_with_keys_names_the_pythons_and_writes_no_key(command, tmp_path
     (tmp_path / "password").write_text("secret")
     (tmp_path / "password").chmod(0o600)
     before = set(tmp_path.rglob("*.*"))
-    environment = make_environment() | {"KUBECONFIG": "absent"}
+    environment = {"PYTHONPATH": f"{ROOT}/node:{ROOT}/operator", "PATH": os.environ["PATH"]}
     arguments = [sys.executable, "-c", PROGRAM, *command.split()]
     done = subprocess.run(
         arguments, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False

@@ -89,8 +89,9 @@ def is_too_deep(raw: bytes, depth_max: int = DEPTH_MAX) -> bool:
 
     The JSON need not be valid. Limit its number of objects and lists first, as each takes time.
     """
-    unescaped = raw.replace(b"\\\\", b"").replace(b'\\"', b"")
-    structure = unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
+    if b"\\" in raw:  # much faster than the searches that it saves
+        raw = raw.replace(b"\\\\", b"").replace(b'\\"', b"")
+    structure = raw.translate(None, _NOT_STRUCTURE).replace(b'""', b"")
     opened = structure.count(b"{") + structure.count(b"[")
     brackets = re.sub(rb'(?:"[^"]*"?)++', b"", structure)[: 2 * opened]  # outside strings
     depths = accumulate(map(_DEPTH_STEPS.__getitem__, brackets))

@@ -82,7 +82,7 @@ def make_lines(start: Start, now_s: int) -> list[str]:
         ),
         "",
         f"trusted hash {_get_trusted_hash(start.network, now_s)}",
-        "Once a round is proven, run this in another terminal to verify its price:",
+        "To print a verified price, run this in another terminal after the first round:",
         "",
         *make_price_command(start, program, now_s).splitlines(),
         "",

@@ -104,6 +104,7 @@ sys.exit(importlib.import_module(sys.argv.pop(1) + ".__main__").main())
     [
         "gossip_price keys new --data new --password-file password",
         "gossip_price keys encrypt --password-file password",
+        "gossip_price network new --data new.d",
         "gossip_price backup eth-usd",
         "gossip_price restore archive",
         "gossip_price up --feed simulated --for 1s",

@@ -16,6 +16,7 @@ from gossip_price.cli.network.review import NO_BOOTSTRAP, compute_fingerprint, l
 from gossip_price.cli.parsers import add_command
 from gossip_price.cli.shared_options import add_data_option
 from gossip_price.config.manifest import read_resource
+from gossip_price.crypto import require_coincurve
 from gossip_price.localnet.data_directory import (
     NETWORK_FILE,
     DataDirectory,
@@ -102,6 +103,7 @@ def run(options: argparse.Namespace) -> int:
             file = _make_shared(options.data, spec, members, keep=options.keep)
             bootstraps = file.peers.bootstrap
         else:
+            require_coincurve()  # before the directory is created
             bootstrap = own[-1] if own else None
             network = make_network(options.data, spec, bootstrap=bootstrap, keep=options.keep)
             file = network.file

@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 import re
 import time
+from pathlib import Path
 from typing import Final, NamedTuple
 
 from database import Database
@@ -23,22 +24,25 @@ from support.localnet.live_network import LiveNetwork, find_free_ports
 _MEMBERS: Final = range(1, SIGNERS + 1)
 #: The shortest age that the setting allows.
 _COMPACT_AFTER_S: Final = 3_600
-_READINGS: Final = 15
+_READINGS: Final = 24
 #: A price is stored at most three settle periods of 30 s after it was proven.
 _STORE_S: Final = 100
 _COMPACTED: Final = re.compile(r"^gossip_price_prices_compacted_total (\S+)$", re.MULTILINE)
+#: Unlike RSS, this excludes the pages of files, which the kernel can drop.
+_ANONYMOUS: Final = re.compile(r"^RssAnon:\s+(\d+) kB$", re.MULTILINE)
 _COUNT_ROUNDS: Final = """
 SELECT count(DISTINCT round) FROM price_history WHERE pair = '{}' AND round >= {} AND round < {}
 """
 _HEADINGS: Final = (
-    "minute", "RSS min MiB", "RSS max MiB", "CPU % a node", "journal MiB", "database MiB",
-    "compacted", "rounds missed",
+    "minute", "RSS max MiB", "anon min MiB", "anon max MiB", "CPU % a node", "journal MiB",
+    "database MiB", "compacted", "rounds missed",
 )  # fmt: skip
 
 
 class _Reading(NamedTuple):
     wall_s: float
     rss_mib: list[float]
+    anonymous_mib: list[float]
     cpu_s: float
     journal_mib: float
     database_mib: float
@@ -69,15 +73,20 @@ def run(space: Workspace) -> None:
         while (stored := int(database.query(statement))) < seconds and time.monotonic() < end_s:
             network.run_for(2)
         starts = [one for one in network.events if one["event"] == "listening"]
-    middle = readings[len(readings) // 2]
     last = readings[-1]
+    earlier = readings[_READINGS * 3 // 4]
+    growth_mib = [
+        after - before
+        for before, after in zip(earlier.anonymous_mib, last.anonymous_mib, strict=True)
+    ]
     figures.start("Soak")
     figures.add(f"rounds not stored, of {seconds:,}", seconds - stored, at_most=0)
     figures.add("node restarts", len(starts) - len({one["node"] for one in starts}), at_most=0)
     figures.add(
         "highest RSS of a node, MiB", max(max(one.rss_mib) for one in readings), at_most=150
     )
-    figures.add("its growth in the second half, MiB", max(last.rss_mib) - max(middle.rss_mib))
+    figures.add("highest RssAnon of a node at the end, MiB", max(last.anonymous_mib))
+    figures.add("highest growth of RssAnon in the last quarter, MiB", max(growth_mib))
     figures.add("prices that the nodes compacted", last.compacted, at_least=1)
 
 
@@ -95,8 +104,8 @@ def _watch(
         cpu = 100 * (now.cpu_s - before.cpu_s) / (now.wall_s - before.wall_s) / SIGNERS
         missed = len(set(passed) - network.get_rounds("proven"))
         values = (
-            *(len(passed) / 60, min(now.rss_mib), max(now.rss_mib), cpu),
-            *(now.journal_mib, now.database_mib, now.compacted, missed),
+            *(len(passed) / 60, max(now.rss_mib), min(now.anonymous_mib), max(now.anonymous_mib)),
+            *(cpu, now.journal_mib, now.database_mib, now.compacted, missed),
         )
         print(*(f"{format_number(value):>13}" for value in values), flush=True)
     return readings
@@ -108,8 +117,14 @@ def _read(network: LiveNetwork, history: History, database: Database) -> _Readin
     return _Reading(
         wall_s=time.time(),
         rss_mib=[node.memory_info().rss / MIB for node in nodes],
+        anonymous_mib=[_read_anonymous_mib(node.pid) for node in nodes],
         cpu_s=sum(sum(node.cpu_times()[:2]) for node in nodes),
         journal_mib=max(measure_journal(history, number) for number in _MEMBERS) / MIB,
         database_mib=int(database.query("SELECT pg_database_size(current_database())")) / MIB,
         compacted=sum(map(float, _COMPACTED.findall(metrics))),
     )
+
+
+def _read_anonymous_mib(pid: int) -> float:
+    (kib,) = _ANONYMOUS.findall(Path(f"/proc/{pid}/status").read_text())
+    return int(kib) * 1024 / MIB

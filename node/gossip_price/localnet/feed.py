@@ -267,7 +267,7 @@ def make_feed_server(
         return walk.compute_rates(base, unix_s)
 
     # The first rates take 20 times as long as later ones, which would exceed a short round.
-    compute_rates(_DOLLAR, int(now_s()))
+    compute_rates(_DOLLAR, int(time.time()))
     return AppServer(address, make_feed_app(compute_rates, now_s))
 
 

@@ -77,11 +77,12 @@ def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
 def _read_currencies(network_file: Path) -> tuple[str, ...]:
     """Return the currencies of every epoch. Raises OSError and DocumentError."""
     status = network_file.stat()
-    return _read_version(network_file, (status.st_ino, status.st_size, status.st_ctime_ns))
+    return _read_currencies_once(network_file, (status.st_ino, status.st_size, status.st_ctime_ns))
 
 
 @lru_cache(maxsize=1)
-def _read_version(network_file: Path, _version: Hashable) -> tuple[str, ...]:
+def _read_currencies_once(network_file: Path, _version: Hashable) -> tuple[str, ...]:
+    """Read the file only if `_version`, which is just the cache's key, has changed."""
     epochs = read_network(network_file).epochs
     return parse_currencies(sorted({pair for epoch in epochs for pair in epoch.listed_pairs}))
 
@@ -129,7 +130,7 @@ class Walk:
         self._values: tuple[int, list[Decimal]] | None = None
 
     def add_listed(self, currencies: Iterable[str]) -> None:
-        """Include these currencies in every set of rates from now on. No price changes."""
+        """Include these currencies in every set of rates from now on. Other rates are unaffected."""
         listed = {*self._listed, *currencies}
         if len(listed) > len(self._listed):
             self._set_listed(listed)

@@ -13,9 +13,7 @@ from support.api.api_node import ApiNode
 from support.api.wired_node import make_site, refuse_database
 from support.protocol.networks import make_network
 
-NETWORK = make_network(4, interval=600, start=int(time.time()) // 600 * 600)
-TRUST = f"0x{NETWORK.document.hash.hex()}"
-COMMANDS = [f"price ETH-USD --trust {TRUST}", "status", "explain ETH-USD", "export -"]
+COMMANDS = ["price ETH-USD --trust {trust}", "status", "explain ETH-USD", "export -"]
 PREFIX = "/SECRETa"
 
 
@@ -37,14 +35,16 @@ def add_gateway(app):
 
 @pytest.fixture
 async def call(tmp_path, capsys):
-    node = ApiNode(NETWORK, tmp_path)
-    node.settle(NETWORK.signed(0), stored=True)
+    network = make_network(4, interval=600, start=int(time.time()) // 600 * 600)
+    node = ApiNode(network, tmp_path)
+    node.settle(network.signed(0), stored=True)
     site = make_site(node, refuse_database)
     server = AppServer("127.0.0.1:0", add_gateway(make_app(site.routes)))
     await server.start()
 
     async def call(command, suffix):
-        code = await asyncio.to_thread(run, [*command.split(), "--url", server.url + suffix])
+        words = command.format(trust=f"0x{network.document.hash.hex()}").split()
+        code = await asyncio.to_thread(run, [*words, "--url", server.url + suffix])
         output, errors = capsys.readouterr()
         assert "SECRET" not in output + errors
         return code, output + errors

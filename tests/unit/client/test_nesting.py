@@ -47,7 +47,7 @@ def test_application_survives(serve, honest, way, route, fault):
     def respond_after_the_fault(handler):
         while faulty.requests[route] == 0 and delay(0.01)(handler):
             pass
-        return delay(0.2)(handler)
+        return delay(0.2)(handler)  # time for the client to read the fault before it can exit
 
     honest.faults[route] = respond_after_the_fault
     command = [sys.executable, "-c", PROGRAM, get_hash(way[0]), faulty.url, honest.url]

@@ -111,7 +111,7 @@ def test_hints_are_shell_quoted_and_select_few_columns(network: LocalNetwork) ->
         assert all("postgresql://u@h/d?a=b" in shlex.split(one) for one in commands)
 
 
-def test_client_trusts_the_active_epoch_and_streams_a_pair_that_is_priced(
+def test_command_trusts_the_active_epoch_and_names_a_pair_that_is_priced(
     network: LocalNetwork,
 ) -> None:
     first = replace(network.file.epochs[0], pairs=("BTC-USD", "ETH-USD"))

@@ -56,7 +56,7 @@ def parse_options() -> argparse.Namespace:
     add("--scale", type=float, default=1, help="share of the history, 0.01 to 1 (default: 1)")
     add("--minutes", type=int, default=30, help="length of the soak; 0 omits it (default: 30)")
     add("--soak-pairs", type=int, default=PAIRS, help=f"pairs in the soak (default: {PAIRS})")
-    add("--other-python", help="also measure `verify` with this Python (needs the client extra)")
+    add("--other-python", help="also run `verify` on this Python (needs the client extra)")
     options = parser.parse_args()
     if not 0.01 <= options.scale <= 1:
         parser.error("--scale must be from 0.01 to 1")

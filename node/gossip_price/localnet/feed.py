@@ -130,7 +130,7 @@ class Walk:
         self._values: tuple[int, list[Decimal]] | None = None
 
     def add_listed(self, currencies: Iterable[str]) -> None:
-        """Include these currencies in every set of rates from now on. Other rates are unaffected."""
+        """Include these currencies in every set of rates from now on. Other rates stay the same."""
         listed = {*self._listed, *currencies}
         if len(listed) > len(self._listed):
             self._set_listed(listed)

@@ -21,6 +21,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 import httpx
 import pytest
 
+from compat.source_tree import RELEASES
 from e2e import measured
 from e2e.one_server import (
     FUNDS,
@@ -269,6 +270,17 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
     run(find_script("gossip-price"), "network", "next", str(proposed), *change)
     refuse(server, f"./manage adopt {proposed}", "maxDeviation 1% -> 2%")
     assert read_archive(server.back_up()) == saved
+
+
+@pytest.mark.parametrize(
+    "backup", sorted(RELEASES.glob("*/server-backup.tar.gz")), ids=lambda path: path.parent.name
+)
+def test_backup_of_a_release_restores_whole(backup, outside, tmp_path):
+    with open_server("spare", tmp_path, outside) as spare:
+        spare.variables["COMPOSE_PROJECT_NAME"] = spare.compose.name  # not the recorded one
+        spare.run(f"./manage restore {backup}")
+        assert set(read_archive(backup)) >= BACKED_UP
+        assert read_archive(backup).items() <= read_archive(spare.back_up()).items()
 
 
 def test_deploy_never_shares_the_wallet_and_a_failure_restarts_the_pusher(server):

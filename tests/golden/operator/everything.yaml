@@ -1811,7 +1811,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: 344841dff4548ac0
+    gossip-price.io/template-hash: 984f76bebaf99bc0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1846,7 +1846,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: bootstrap
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2129,7 +2129,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: e30aafa9aa9f3259
+    gossip-price.io/template-hash: bd27743e0926aec4
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2173,7 +2173,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2424,7 +2424,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: ee71dc3bfce9cc3c
+    gossip-price.io/template-hash: a907308706790633
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2468,7 +2468,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2716,7 +2716,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 4690d9f0bddced4a
+    gossip-price.io/template-hash: a24d3df142d49a00
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2760,7 +2760,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3011,7 +3011,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: 6463fac7a8d9ab37
+    gossip-price.io/template-hash: d70cbc83657c63d1
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3055,7 +3055,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3303,7 +3303,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: a96ae11d47e83574
+    gossip-price.io/template-hash: 7667decb239d33ee
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3347,7 +3347,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3598,7 +3598,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 8723a75e956cadb5
+    gossip-price.io/template-hash: 93308501bb7b271c
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3642,7 +3642,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3890,7 +3890,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: f32ce2daa0312033
+    gossip-price.io/template-hash: 3c2d8323e21d2b91
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3934,7 +3934,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5523,7 +5523,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: c66e5a6060070cf3
+    gossip-price.io/template-hash: d8394c9b15389252
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -5559,7 +5559,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: replica
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5772,7 +5772,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: treasury-migrate-96736aca6a
+  name: treasury-migrate-163642c0bb
   namespace: prices
   labels:
     team: treasury
@@ -5815,7 +5815,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: migrate
-        image: ghcr.io/gossip-price/node:0.7.0
+        image: ghcr.io/gossip-price/node:0.8.0
         imagePullPolicy: IfNotPresent
         args:
         - migrate

@@ -10,7 +10,7 @@ import pytest
 
 from e2e import images
 from e2e.compose import ComposeProject, require_compose
-from e2e.programs import ROOT, run
+from e2e.programs import ROOT, attempt, run
 from e2e.waiting import eventually
 
 #: The process ID keeps concurrent runs on one Docker engine from removing each other's containers.
@@ -104,6 +104,22 @@ def test_image_has_its_own_bytecode_for_the_standard_library(network, name: str)
     image = f"{images.REPOSITORY}/{name}:compose"
     options = "--rm", "--network=none", "--entrypoint=python"
     assert run("docker", "run", *options, image, "-c", script).strip() == "1"
+
+
+@pytest.mark.parametrize("name", ["node", "operator"])
+def test_image_has_no_mutants(network, name: str) -> None:
+    image = f"{images.REPOSITORY}/{name}:compose"
+    search = "/opt/gossip-price", "-name", "mutants*", "-o", "-name", "quorum.py"
+    found = run("docker", "run", "--rm", "--network=none", "--entrypoint=find", image, *search)
+    assert "core/quorum.py" in found
+    assert "mutants" not in found
+
+
+def test_simulate_in_the_image_says_where_it_works(network) -> None:
+    image = f"{images.REPOSITORY}/node:compose"
+    done = attempt("docker", "run", "--rm", "--network=none", image, "simulate")
+    assert done.returncode == 2
+    assert "the images have no simulator" in done.stderr
 
 
 def test_setup_services_are_idempotent(network: ComposeProject) -> None:

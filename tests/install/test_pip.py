@@ -79,7 +79,8 @@ def verify_without_extras(bare, directory):
 def test_wheel_built_from_sdist_contains_every_source_file(source, wheel):
     expected = {
         path.relative_to(package.parent).as_posix()
-        for package in (source / "node/gossip_price", source / "operator/gossip_price_operator")
+        for package in source.glob("*/gossip_price*/")
+        if package.suffix != ".egg-info"
         for path in package.rglob("*")
         if path.is_file()
     }
@@ -92,6 +93,7 @@ def test_wheel_with_all_extras_stores_a_price(wheel, bare, tmp_path):
     store_and_verify_price(installed)
     verify_without_extras(bare, tmp_path)
     installed.run("gossip-price", "deploy", "--help")
+    assert "all invariants held" in installed.run("gossip-price", "simulate", "--seed", "1")
     assert "GPO_NODE_IMAGE" in installed.run("gossip-price-operator", code=2)
 
 
@@ -112,6 +114,7 @@ def test_oldest_allowed_dependencies_store_a_price(wheel, tmp_path):
     installed = VirtualEnvironment(tmp_path, wheel, *oldest)
     store_and_verify_price(installed)
     installed.run("gossip-price", "deploy", "--help")
+    assert "all invariants held" in installed.run("gossip-price", "simulate", "--seed", "1")
 
 
 def test_operator_extra_can_be_added_after_the_wheel_is_deleted(wheel, tmp_path):

@@ -57,7 +57,9 @@ def test_relative_links_and_anchors_resolve() -> None:
 
 
 def test_pages_named_in_source_code_exist() -> None:
-    files = [file for top in ("node", "operator") for file in (ROOT / top).rglob("*.py")]
+    files = [
+        file for top in ("node", "operator", "simulator") for file in (ROOT / top).rglob("*.py")
+    ]
     named = {name for file in files for name in re.findall(r"docs/[\w/-]+\.md", file.read_text())}
     assert named
     assert {name for name in named if not (ROOT / name).is_file()} == set()

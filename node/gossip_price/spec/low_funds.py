@@ -1,4 +1,4 @@
-"""Thresholds that the pusher's own health URL and its Prometheus alerts share."""
+"""The level of low funds, which the health URL of a pusher and its Prometheus alerts share."""
 
 from typing import Final
 

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from gossip_price.cli import run
-from gossip_price.cli.overview.responses import RESPONSE_BYTES_MAX
 from gossip_price.cli.status import DEGRADED, HEALTHY, UNREACHABLE, find_default_url
+from gossip_price.cli.status.responses import RESPONSE_BYTES_MAX
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.keys import format_address
 from gossip_price.ports import Connection

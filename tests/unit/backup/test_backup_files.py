@@ -12,13 +12,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from gossip_price.backup import archive as archives
+from gossip_price.backup.archive import DUMP, MANIFEST, OBJECTS, read_archive
+from gossip_price.backup.backup_files import read_backup_files
+from gossip_price.backup.errors import BackupError
 from gossip_price.cli import run
-from gossip_price.recovery import archive as archives
-from gossip_price.recovery.archive import DUMP, MANIFEST, OBJECTS, read_archive
-from gossip_price.recovery.backup_files import read_backup_files
-from gossip_price.recovery.errors import RecoveryError
+from support.backup.saved_network import DUMP_BYTES, list_objects, save, select
 from support.kube.operator_cases import make_raw
-from support.recovery.saved_network import DUMP_BYTES, list_objects, save, select
 
 Capture = pytest.CaptureFixture[str]
 KEY = "7a" * 32
@@ -52,10 +52,10 @@ def test_damage_is_either_reported_or_harmless(tmp_path: Path) -> None:
     saved = read_archive(path)
     for at in range(0, len(raw), 3):
         path.write_bytes(raw[:at])
-        with pytest.raises(RecoveryError, match="damaged"):
+        with pytest.raises(BackupError, match="damaged"):
             read_archive(path)
         path.write_bytes(raw[:at] + bytes([raw[at] ^ 0x41]) + raw[at + 1 :])
-        with suppress(RecoveryError):
+        with suppress(BackupError):
             found = read_archive(path)
             assert (found.manifest, found.objects) == (saved.manifest, saved.objects)
             assert found.dump is not None
@@ -175,7 +175,7 @@ def test_oversized_manifests_exit_with_2(
 
 
 def test_archive_that_a_restore_would_refuse_is_not_written(tmp_path: Path) -> None:
-    with pytest.raises(RecoveryError, match="64 levels of nesting"):
+    with pytest.raises(BackupError, match="64 levels of nesting"):
         save(tmp_path / "eth.zip", [make_raw(spec={"x": json.loads("[" * 300 + "]" * 300)})])
 
 

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from gossip_price.recovery.archive import DUMP, write_archive
-from gossip_price.recovery.kubectl import Object
-from gossip_price.recovery.objects import KINDS, Contents, clean
+from gossip_price.backup.archive import DUMP, write_archive
+from gossip_price.backup.kubectl import Object
+from gossip_price.backup.objects import KINDS, Contents, clean
 from support.kube.fake_api_server import FakeCluster
 
 DUMP_BYTES = b"PGDMP" + bytes(range(256))

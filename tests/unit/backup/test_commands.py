@@ -13,23 +13,23 @@ from typing import Any
 
 import pytest
 
+from gossip_price.backup.archive import read_archive
+from gossip_price.backup.backup_files import read_backup_files
+from gossip_price.backup.errors import BackupError
+from gossip_price.backup.kubectl import NETWORKS, Kubectl, KubectlError, Object
+from gossip_price.backup.objects import KINDS, get_key, read_peer_id
+from gossip_price.backup.references import list_references
+from gossip_price.backup.scheduled import LATEST, choose_dump
+from gossip_price.backup.waiting import explain_pods
 from gossip_price.cli import run
 from gossip_price.network.document import NetworkFile
-from gossip_price.recovery.archive import read_archive
-from gossip_price.recovery.backup_files import read_backup_files
-from gossip_price.recovery.errors import RecoveryError
-from gossip_price.recovery.kubectl import NETWORKS, Kubectl, KubectlError, Object
-from gossip_price.recovery.objects import KINDS, get_key, read_peer_id
-from gossip_price.recovery.references import list_references
-from gossip_price.recovery.scheduled import LATEST, choose_dump
-from gossip_price.recovery.waiting import explain_pods
 from gossip_price.spec import object_names as names
 from gossip_price_operator.cluster import kube as k
 from support.api.response_json import make_epochs
+from support.backup.saved_network import list_objects, save, select
 from support.kube.key_cases import KeyCluster
 from support.kube.operator_cases import make_raw
 from support.pipes import open_pipe
-from support.recovery.saved_network import list_objects, save, select
 
 Capture = pytest.CaptureFixture[str]
 BACKUP = ["backup", "eth", "--namespace=prices", "--no-database", "--output=eth.zip"]
@@ -266,7 +266,7 @@ def test_newest_dump_is_chosen_only_among_those_of_one_database() -> None:
         (dumps, "../etc", "--list shows"),
         ({}, LATEST, "holds no dump"),
     ]:
-        with pytest.raises(RecoveryError, match=expected):
+        with pytest.raises(BackupError, match=expected):
             choose_dump(given, wanted)
 
 
@@ -314,8 +314,8 @@ def restore(cluster: Listed, monkeypatch: pytest.MonkeyPatch, capsys: Capture):
             return created.args[0]
         return capsys.readouterr().err
 
-    monkeypatch.setattr("gossip_price.recovery.restoring.Restore._create", create)
-    monkeypatch.setattr("gossip_price.recovery.restoring.pin_network_id", lambda *_: None)
+    monkeypatch.setattr("gossip_price.backup.restoring.Restore._create", create)
+    monkeypatch.setattr("gossip_price.backup.restoring.pin_network_id", lambda *_: None)
     return call
 
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 
-class RecoveryError(Exception):
+class BackupError(Exception):
     """A backup or restore failed. The message gives the cause and the fix, and no secret."""
 
 
-class OversizedError(RecoveryError):
+class OversizedError(BackupError):
     """A file to restore exceeds a limit."""

@@ -8,14 +8,11 @@ other users can access them. Error messages never include key material.
 from __future__ import annotations
 
 import os
-import secrets
 import stat
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from gossip_price.adapters.filesystem import sync_directory
 from gossip_price.crypto import get_address
 from gossip_price.network.document import Member
 from gossip_price.network.keys import (
@@ -25,6 +22,7 @@ from gossip_price.network.keys import (
     generate_secret,
     parse_secret,
 )
+from gossip_price.system.atomic_file import open_atomic
 from gossip_price.system.user_files import UserFileError, read_secret
 
 SIGNING_KEY: Final = "signing.key"
@@ -104,21 +102,10 @@ def write_key_text(path: Path, text: str) -> None:
 
     Raises KeyFileError if the file already exists or cannot be written.
     """
-    temporary = path.with_name(f".{path.name}.{secrets.token_hex(8)}")
     try:
-        descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-        try:
-            with os.fdopen(descriptor, "w") as file:
-                os.fchmod(descriptor, 0o600)  # regardless of the umask
-                file.write(text + "\n")
-                file.flush()
-                os.fsync(descriptor)
-            # A hard link fails if the key exists, whereas a rename would overwrite it.
-            path.hardlink_to(temporary)
-        finally:
-            with suppress(FileNotFoundError):
-                temporary.unlink()
-        sync_directory(path.parent)
+        with open_atomic(path, may_replace=False, is_private=True) as file:
+            os.fchmod(file.fileno(), 0o600)  # regardless of the umask
+            file.write(f"{text}\n".encode())
     except FileExistsError as error:
         raise KeyFileError(
             f"key file {path} already exists, and keys are never overwritten",

@@ -17,6 +17,7 @@ from gossip_price.client.errors import ClientError
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.system import user_files
+from gossip_price.system.atomic_file import open_atomic
 
 _LOCK_WAIT_S: Final = 5.0
 
@@ -97,18 +98,8 @@ class StateFile:
         return saved.epochs
 
     def _write(self, saved: _Saved) -> None:
-        temporary = Path(f"{self._path}.new")
-        temporary.unlink(missing_ok=True)
-        with temporary.open("xb") as file:
+        with open_atomic(self._path, may_replace=True) as file:
             file.write(msgspec.json.encode(saved) + b"\n")
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(self._path)
-        directory = os.open(self._path.parent, os.O_RDONLY)
-        try:
-            os.fsync(directory)
-        finally:
-            os.close(directory)
 
     @contextmanager
     def _lock(self) -> Iterator[None]:

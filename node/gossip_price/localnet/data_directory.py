@@ -24,7 +24,6 @@ from typing import IO, Final, Self
 
 from msgspec.structs import replace
 
-from gossip_price.adapters.filesystem import LockHeldError, sync_directory, take_lock
 from gossip_price.adapters.keyfiles import (
     IDENTITY_KEY,
     SIGNING_KEY,
@@ -34,6 +33,7 @@ from gossip_price.adapters.keyfiles import (
     read_key,
     read_member,
 )
+from gossip_price.adapters.lock_file import LockHeldError, take_lock
 from gossip_price.adapters.network_file import read_network, write_network
 from gossip_price.legacy.documents import list_format1
 from gossip_price.markets.price_bounds import format_bounds, parse_bounds
@@ -44,6 +44,7 @@ from gossip_price.network.member_names import NAMES_FILE, encode_names
 from gossip_price.parsing.problems import Problem
 from gossip_price.spec.parse import SpecError, make_network_file
 from gossip_price.spec.parts import NetworkSpec
+from gossip_price.system.atomic_file import open_atomic
 from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text
 
 NETWORK_FILE: Final = "network.json"
@@ -300,14 +301,9 @@ def _get_initial_members(file: NetworkFile) -> tuple[Member, ...]:
 
 def write_record(path: Path, text: str) -> None:
     """Atomically replace a text file in a locked directory. Raises DataDirectoryError."""
-    temporary = path.with_name(f".{path.name}.new")
     try:
-        with temporary.open("w", encoding="utf-8") as file:
-            file.write(f"{text}\n")
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(path)
-        sync_directory(path.parent)
+        with open_atomic(path, may_replace=True) as file:
+            file.write(f"{text}\n".encode())
     except OSError as error:
         raise DataDirectoryError(
             f"cannot write to {path} ({error.strerror}); check permissions and free space"

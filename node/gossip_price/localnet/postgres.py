@@ -24,7 +24,7 @@ from urllib.parse import quote
 
 import psutil
 
-from gossip_price.adapters.filesystem import LockHeldError, take_lock
+from gossip_price.adapters.lock_file import LockHeldError, take_lock
 from gossip_price.localnet.postgres_programs import (
     EmbeddedPostgresError,
     Programs,

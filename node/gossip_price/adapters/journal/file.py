@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote
 
-from gossip_price.adapters.filesystem import sync_directory
 from gossip_price.adapters.journal import rescue, schema
 from gossip_price.adapters.journal.volume import (
     Budget,
@@ -21,6 +20,7 @@ from gossip_price.adapters.journal.volume import (
     locate_evidence,
 )
 from gossip_price.ports import ForeignJournalError, JournalError
+from gossip_price.system.atomic_file import sync_directory
 
 log = logging.getLogger(__name__)
 

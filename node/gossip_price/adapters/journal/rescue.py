@@ -12,7 +12,7 @@ import struct
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from gossip_price.adapters.filesystem import sync_directory
+from gossip_price.system.atomic_file import sync_directory
 
 #: Magic number, version, page size, checkpoint number, salt and checksum.
 _HEADER: Final = struct.Struct(">4I8s2I")

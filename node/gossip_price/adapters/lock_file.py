@@ -1,4 +1,4 @@
-"""File system helpers: an exclusive lock file and directory syncing."""
+"""An exclusive lock file."""
 
 from __future__ import annotations
 
@@ -30,12 +30,3 @@ def take_lock(path: Path) -> IO[str]:
     file.write(f"{os.getpid()}\n")
     file.flush()
     return file
-
-
-def sync_directory(directory: Path) -> None:
-    """Sync a directory so that its entries survive a power failure. Raises OSError."""
-    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import re
 from contextlib import aclosing
@@ -17,6 +18,7 @@ from msgspec.structs import replace
 from gossip_price.adapters.http_body import BODY_BYTES_MAX
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets.presets import PRESETS, _add_symbols
+from gossip_price.markets.source_mapping import parse_source
 from gossip_price.markets.sources import Reading, Single, Source
 from gossip_price.pricing.quotes import Quote, SourceError
 from gossip_price.spec.parse import make_resource, parse_network
@@ -276,3 +278,11 @@ def test_sources_page_examples_are_valid_specs(block: str) -> None:
     price = {"sources": given} if isinstance(given, list) else given.get("price", {})
     pairs = given["pairs"] if "pairs" in given else ["ETH-USD", *price.get("derived", ())]
     parse_network(make_resource({"pairs": pairs, "price": price}))
+
+
+def test_being_custom_does_not_depend_on_a_rate_limit():
+    custom = parse_source({"name": "kraken", "url": "https://a.example/{pair}", "path": ["p"]})
+    assert dataclasses.replace(custom, limit=PRESETS["kraken"].limit).is_custom
+    for name in PRESETS:
+        preset = parse_source({"name": name, "exclude": ["BTC-USD"]})
+        assert not dataclasses.replace(preset, limit=None).is_custom

@@ -184,7 +184,7 @@ def test_command_names_a_url_file_that_is_not_utf8(
     monkeypatch.setenv("GP_DATABASEURL_FILE", str(tmp_path / "url"))
     assert run(["migrate"]) == 2
     assert (
-        f"GP_DATABASEURL_FILE: {tmp_path / 'url'} (line 1 is not UTF-8;" in capsys.readouterr().err
+        f"GP_DATABASEURL_FILE: {tmp_path / 'url'} (not UTF-8 or UTF-16;" in capsys.readouterr().err
     )
 
 

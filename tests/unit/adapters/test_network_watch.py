@@ -179,7 +179,7 @@ def test_partly_written_file_is_logged_once_and_ignored(follower: Follower) -> N
         (b"\xff", "not UTF-8"),
         (b'{"epochs": [], "peers": {"bootstrap": ["\xff"]}}', "not UTF-8"),
         (b'{"epochs": [], "\xff": 0}', "not UTF-8"),
-        (b"\0" * 100, "binary data"),
+        (b"\0" * 100, "JSON"),
         (b"", "unexpected end of input"),
         (b"[" * 100_000, "levels of nesting"),
         (b'{"epochs": []}', "at least one"),

@@ -39,7 +39,7 @@ import psutil
 
 sys.path[:0] = [str(Path(__file__).parents[1] / "tests")]
 
-from compat.source_tree import SAME_PROTOCOL, extract_release
+from compat.source_tree import LAST_RELEASE, extract_release
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from support.localnet.live_network import ROOT, LiveNetwork, find_free_ports
 
@@ -53,7 +53,6 @@ CONNECTIONS_WANTED: Final = 16
 DEFAULT_NODES: Final = 4
 DEFAULT_PAIRS: Final = 1
 DEFAULT_INTERVAL_S: Final = 5
-LAST_RELEASE: Final = SAME_PROTOCOL[-1]
 PEAK_RSS_FIGURE: Final = "peak RSS of any node, MB"
 CPU_FIGURE: Final = "CPU per node, % of a core"
 #: Regression limits for the default network, as ratios to the last release in the same run.

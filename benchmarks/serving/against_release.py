@@ -1,4 +1,4 @@
-"""The CPU time of exports, pages with proofs and the clients, relative to release 219786a."""
+"""The CPU time of exports, pages with proofs and the clients, relative to the last release."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from database import Database
 from journals import write_journal
 from load import CLIENTS, make_client_command, run_process
 from processes import Nodes, read_cpu_s
-from rig import RELEASE, REPLICAS, Rig
+from rig import REPLICAS, Rig
 
-from compat.source_tree import SourceTree
+from compat.source_tree import LAST_RELEASE, SourceTree
 from gossip_price.formats.rfc3339 import format_s
 
 _PAGE: Final = 500
@@ -29,8 +29,8 @@ _PAGE: Final = 500
 _START_S: Final = 3
 #: A client's first rounds include its start-up.
 _WARM_UP_ROUNDS: Final = 2
-#: Regression limits on CPU time, as a share of the release's. Runs vary by a third.
-_CLIENT_LIMITS: Final = {"Python": 0.55, "JavaScript": 0.8}
+#: The regression limit on CPU time, as a multiple of the release's. Runs vary by a third.
+_LIMIT: Final = 1.35
 
 
 def measure_export(rig: Rig) -> None:
@@ -47,10 +47,10 @@ def measure_export(rig: Rig) -> None:
         cpu_ms, output = _run(tree, "verify", file, "--json", *network)
         assert json.loads(output)["rows"] == len(rounds) * len(rig.pairs), output
         checks.append(cpu_ms)
-    _compare(rig, "Export of compacted prices", exports, 0.35)
+    _compare(rig, "Export of compacted prices", exports, _LIMIT)
     is_same = filecmp.cmp(*files, shallow=False)
     rig.figures.add("Exports that differ from the release's", not is_same, at_most=0)
-    _compare(rig, "verify of an export with whole reports", checks, 0.2)
+    _compare(rig, "verify of an export with whole reports", checks, _LIMIT)
 
 
 def measure_proofs(rig: Rig) -> None:
@@ -58,7 +58,7 @@ def measure_proofs(rig: Rig) -> None:
     count = rig.scale(10)
     history = rig.history
     first, later = zip(*(_read_journal_pages(rig, tree, count) for tree in rig.trees), strict=True)
-    _compare(rig, f"{_PAGE} prices of one pair with proofs", later, 0.35)
+    _compare(rig, f"{_PAGE} prices of one pair with proofs", later, _LIMIT)
     _compare(rig, "The first such page after a start", first)
 
     # No two pages from the database share a report.
@@ -89,14 +89,14 @@ def measure_clients(rig: Rig) -> None:
                 first, *rest = [[*map(float, one.split())] for one in lines][_WARM_UP_ROUNDS - 1 :]
             costs.append(1000 * (rest[-1][2] - first[2]) / count)
             delays.append(statistics.median(1000 * (at - round_) for round_, at, _ in rest))
-        _compare(rig, f"{language} client, per round", costs, _CLIENT_LIMITS[language])
+        _compare(rig, f"{language} client, per round", costs, _LIMIT)
         rig.figures.add(f"{language} client, ms to the last price", delays[0], at_most=150)
-        rig.figures.note(f"{delays[1]:,.0f} ms with {RELEASE}")
+        rig.figures.note(f"{delays[1]:,.0f} ms with {LAST_RELEASE}")
 
 
 def _compare(rig: Rig, name: str, cpu_ms: Sequence[float], target: float | None = None) -> None:
     ours, theirs = cpu_ms
-    rig.figures.add(f"{name}, × {RELEASE}", ours / theirs, at_most=target)
+    rig.figures.add(f"{name}, × {LAST_RELEASE}", ours / theirs, at_most=target)
     rig.figures.note(f"{ours:,.0f} against {theirs:,.0f} ms")
 
 

@@ -21,11 +21,10 @@ from figures import Figures
 from generator import SIGNERS, History
 from processes import Nodes, request
 
-from compat.source_tree import CURRENT, SourceTree, extract_release
+from compat.source_tree import CURRENT, LAST_RELEASE, SourceTree, extract_release
 from support.localnet.replica import Replica
 
 INTERVAL_S: Final = 2
-RELEASE: Final = "219786a"
 MEMBERS: Final = range(1, SIGNERS + 1)
 #: Offsets from the first port. The bootstrap node and the members come before them.
 BARE, NGINX, REPLICAS, PORTS = 5, 6, (7, 8), 9
@@ -61,7 +60,7 @@ class Rig:
     @cached_property
     def trees(self) -> tuple[SourceTree, SourceTree]:
         """This checkout and the release, both with bytecode as when they are installed."""
-        trees = CURRENT, extract_release(RELEASE, self.directory / RELEASE)
+        trees = CURRENT, extract_release(LAST_RELEASE, self.directory / LAST_RELEASE)
         for tree in trees:
             compileall.compile_dir(tree.path / "node", quiet=1)
             subprocess.run(["/bin/sh", "copy.sh"], cwd=tree.path / "verifier", check=True)
@@ -121,8 +120,7 @@ class Rig:
         settings = {"GP_DATABASEURL": (database or self._live).url}
         if database is None:
             replica.admit()
-        # The release constructs its sources even without a signing key.
-        settings |= _SETTINGS if tree is CURRENT else {"GP_SOURCES": member["GP_SOURCES"]}
+        settings |= _SETTINGS
         with replica.run(tree.path, **settings) as process:
             replica.wait_for("/readyz" if database is None else "/livez")
             yield process.pid

@@ -4,8 +4,8 @@
     make bench-serving ARGS='--part latest --part streams'
     make bench-serving ARGS='--scale 0.2'                  a quick and less precise run
 
-Ratios compare CPU time with a bare Starlette app or with release 219786a in the same run. Rates and
-delays need an idle machine. Needs Linux and the full git history.
+Ratios compare CPU time with a bare Starlette app or with the last release in the same run. Rates
+and delays need an idle machine. Needs Linux and the full git history.
 """
 
 from __future__ import annotations

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import math
 import shlex
-import shutil
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping
@@ -16,11 +15,9 @@ from typing import Any, Final
 import pytest
 
 from compat.database import query
-from compat.source_tree import SourceTree
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from gossip_price.network.keys import generate_secret
 from support.localnet.guide import (
-    EXCHANGES,
     EXCHANGES_IN_SPEC,
     FOUNDERS,
     HOST,
@@ -35,7 +32,6 @@ from support.localnet.stalls import StallWatch
 from support.localnet.systemd_host import Host
 from support.signers.fake_web3signer import FakeWeb3Signer
 
-#: Version 0.2.0 has no fallback leader in much shorter rounds.
 INTERVAL_S: Final = 5
 #: Nodes read the network file every 2 s.
 ADOPTION_S: Final = 4
@@ -121,29 +117,6 @@ class Hosts(ExitStack):
         }
         found_network(self.everyone, manifest, addresses)
         self.wait("the feed", lambda: "http://" in acme.read_log("feed"))
-
-    def start_release(self, one: Host, release: SourceTree) -> None:
-        """Run a member of `release` by that release's guide, in a directory of its own."""
-        old = one.root / "old"
-        old.mkdir()
-        for name in ("keys", "network.json"):
-            shutil.move(one.directory / name, old)
-        shutil.copy(one.directory / "secrets/password", old)
-        one.variables |= {"OLD": str(old), "OLD_UNIT": "old"}
-        keystore = "keystore:keys/signing.json?password-file=password"
-        local = keystore if (old / "keys/signing.json").exists() else "file:keys/signing.key"
-        variables = (
-            f"PYTHONPATH={release.path / 'node'}",
-            f"DATABASE_URL={(one.directory / 'owner-url').read_text().strip()}",
-            f"SIGNER={one.variables.get('SIGNER') or local}",
-        )
-        edits = {
-            ",".join(EXCHANGES): json.dumps([self._feed]),
-            "gossip-price node": "exec gossip-price node",
-        }
-        (page,) = release.path.glob("docs/**/organisations.md")
-        block = one.localise(read_block(page, "On a host", 0, edits))
-        one.start_service("old", f'cd "$OLD"; export {shlex.join(variables)}\n{block}')
 
     def start(self, one: Host, block: str) -> None:
         """Run a block that starts the member, and wait until that listens."""

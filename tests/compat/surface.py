@@ -23,14 +23,14 @@ import yaml
 from compat.database import query
 from compat.processes import Network
 from compat.schema_surface import describe_input, describe_openapi, describe_output
-from compat.source_tree import RELEASES, SourceTree
+from compat.source_tree import LAST_RELEASE, RELEASES, SourceTree
 
 _ROUTES_OUTSIDE_OPENAPI: Final = ("/", "/docs", "/livez", "/metrics", "/openapi.json", "/readyz")
 
 
-def read_snapshot(commit: str) -> set[str]:
-    """Return the recorded facts about a release."""
-    return set((RELEASES / commit / "surface.txt").read_text().splitlines())
+def read_snapshot() -> set[str]:
+    """Return the recorded facts about the last release."""
+    return set((RELEASES / LAST_RELEASE / "surface.txt").read_text().splitlines())
 
 
 def find_breaks(released: set[str], current: set[str]) -> list[str]:
@@ -121,7 +121,7 @@ def _describe_crd(crd: Any) -> Iterator[str]:
 
 
 def _describe_presets(crd: str) -> Iterator[str]:
-    """Read the pattern for a source that is only a name. The CRD has it from 219786a on."""
+    """Read the pattern for a source that is only a name."""
     for names in re.findall(r"pattern: \^\((\S*\|coinbase\|\S*)\)\$", crd):
         yield from (f"preset {name}" for name in names.split("|"))
 
@@ -135,11 +135,8 @@ def _describe_variables(root: Path) -> Iterator[str]:
         if "required" in default:
             yield f"env node ! requires {name}"
     source = _read(root, "operator/**/*.py")
-    # Older releases declare all variables in a dictionary. Newer ones do so only if deprecated.
-    for name, description in re.findall(r'"(GPO_\w+)": (.*)', source):
-        yield f"env operator {name}"
-        if "required" in description.lower():
-            yield f"env operator ! requires {name}"
+    # Deprecated variables are the keys of a dictionary.
+    yield from (f"env operator {name}" for name in re.findall(r'"(GPO_\w+)": ', source))
     for default, name in re.findall(r'Field\(\s*(default.*\s*)?alias="(GPO_\w+)"', source):
         yield f"env operator {name}"
         if not default:
@@ -148,8 +145,7 @@ def _describe_variables(root: Path) -> Iterator[str]:
 
 def _describe_metrics(page: str) -> Iterator[str]:
     """Read the generated tables: a scrape lacks the labels of series that have no sample yet."""
-    # Releases have columns for the type and the labels. The current page has a table per type.
-    rows = re.findall(r"^\| `(gossip_price_\w+)` \| (\w+) \|(.*?)\|", page, re.MULTILINE)
+    rows = []
     for kind, table in re.findall(
         r"^\| (\w+) \| Description \|\n((?:\|.*\n)+)", page, re.MULTILINE
     ):

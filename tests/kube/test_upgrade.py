@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from compat.source_tree import extract_release
+from compat.source_tree import LAST_RELEASE, extract_release
 from support.kube.helm import CHART, helm
 from support.kube.kube_api import Api
 from support.kube.kube_cluster import Cluster
@@ -57,7 +57,7 @@ async def run_wait(cluster: Cluster, commands: str, timeout_s: int) -> str | Non
     return errors.decode() if shell.returncode else None
 
 
-@pytest.mark.parametrize("release", [None, pytest.param("8ddf1a7", marks=pytest.mark.long)])
+@pytest.mark.parametrize("release", [None, pytest.param(LAST_RELEASE, marks=pytest.mark.long)])
 async def test_wait_ends_only_once_the_network_is_upgraded(
     cluster: Cluster, api: Api, kubelet: Kubelet, tmp_path: Path, release: str | None
 ) -> None:

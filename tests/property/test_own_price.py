@@ -1,6 +1,6 @@
 """A custom source gives a pair its own price or none, whatever the API lists.
 
-API_SEEDS=N runs more seeds. `tests/compat/live/test_custom_sources.py` compares them with 0.6.0.
+API_SEEDS=N runs more seeds.
 """
 
 from __future__ import annotations

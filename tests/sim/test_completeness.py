@@ -1,7 +1,6 @@
 """A node's history is complete or names its gaps, and catching up always ends (SYNC-5).
 
-The networks are generated, with members of 0.4.0, listeners, new disks and unpriced rounds. An
-older member is imitated by its version and by listing only closed rounds.
+The networks are generated, with listeners, new disks and unpriced rounds.
 """
 
 import random
@@ -14,28 +13,17 @@ from support.protocol.world import PRICE, World
 
 #: Enough for a restart, a round that becomes overdue, its inquiry and its settlement.
 CATCH_UP_S = 80
-#: Enough for a round to close at every member, and for the retries to reach it.
-CLOSING_S = 900
 
 
-class MixedWorld(World):
-    """A network in which the members in `older` run 0.4.0, and only listed listeners are served."""
+class ListedWorld(World):
+    """A network in which only listed listeners are served."""
 
-    def __init__(self, network, older, **options):
-        self.older = older
+    def __init__(self, network, **options):
         self.unlisted = set()
         super().__init__(network, **options)
         self.filter_response = lambda _, requester, data: (
             b"" if requester in self.unlisted else data
         )
-
-    def make_machine(self, node, remembered):
-        self.version = "0.4.0+p3" if node.index in self.older else "0.6.0+p3"
-        machine = super().make_machine(node, remembered)
-        if node.index in self.older:
-            days = machine._reports.days
-            days.list_all_reports = days.list_reports
-        return machine
 
     def restart(self, index, *, lost_volume=False):
         if lost_volume:
@@ -50,7 +38,7 @@ class MixedWorld(World):
         return node.stepper.machine.describe_completeness(self.now(node)).gaps
 
     def list_checked(self):
-        return [node.index for node in self.nodes if node.alive and node.index not in self.older]
+        return [node.index for node in self.nodes if node.alive]
 
 
 def run_and_check(world, seconds, rng):
@@ -84,8 +72,7 @@ def make_world(rng):
     def quote(_member, unix_s):
         return None if (unix_s - start) // interval in unpriced else PRICE
 
-    older = set(rng.sample(range(members), rng.choice([0, 0, members // 2, members - 1])))
-    return MixedWorld(network, older, price=quote, start_s=start - 20)
+    return ListedWorld(network, price=quote, start_s=start - 20)
 
 
 @pytest.mark.parametrize("seed", range(10))
@@ -107,12 +94,7 @@ def test_history_is_complete_or_names_its_gaps(seed):
 
     run_and_check(world, CATCH_UP_S, rng)
     for index in world.list_checked():
-        # An older member may have only just listed a round, which then has to settle.
-        proven = {one.round for one in world.nodes[index].get_diagnostics(DiagnosticKind.PROVEN)}
-        settling = proven - world.list_settled(index) if world.older else set()
         fetching = {start for start, _, is_fetching in world.list_gaps(index) if is_fetching}
-        assert all(start > faults_end_s for start in fetching - settling), index
-    if world.older:
-        run_and_check(world, CLOSING_S + document.interval, rng)
+        assert all(start > faults_end_s for start in fetching), index
     for index in set(world.list_checked()) - world.unlisted:
         assert all(start > faults_end_s for start, _, _ in world.list_gaps(index)), index

@@ -1,31 +1,35 @@
-"""Install each release on kind from its own chart and images, then upgrade it with Helm."""
+"""Install the last release on kind from its own chart and images, upgrade it, and roll back."""
 
-import json
+import itertools
 import os
 import time
 
 import pytest
-import yaml
 
-from compat.source_tree import SAME_PROTOCOL, extract_release
+from compat.source_tree import LAST_RELEASE, extract_release
 from e2e import images, port_forward
 from e2e.cluster import open_cluster
-from e2e.database import Database
 from e2e.external_verifier import verify_database
-from e2e.network import Network, make_network
+from e2e.network import make_network, open_network
 from e2e.price_feed import make_feed, make_source
 from e2e.programs import run
 from e2e.release import CHART, NAME, NAMESPACE
+from e2e.rounds import check_no_round_lost, get_round
 from e2e.suite_name import NAME as SUITE
 from e2e.waiting import eventually
 from support.kube.upgrade_wait import read_rollback
 
 pytestmark = pytest.mark.long
 
+#: A namespace is still being deleted when the next test starts.
+NUMBERS = itertools.count()
 
-@pytest.fixture
-def cluster(tmp_path):
-    with open_cluster(tmp_path / "cluster", f"{SUITE}-releases") as cluster:
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with open_cluster(
+        tmp_path_factory.mktemp("cluster") / "cluster", f"{SUITE}-releases"
+    ) as cluster:
         cluster.load(images.build())
         cluster.apply(*make_feed("feed", str(images.NODE)))
         yield cluster
@@ -60,84 +64,105 @@ def deploy(cluster, chart, tag):
     )
 
 
-@pytest.mark.parametrize("commit", ["c496f34", *SAME_PROTOCOL])
-def test_an_upgraded_network_keeps_its_identity_and_prices(commit, cluster, tmp_path):
-    source = extract_release(commit, tmp_path / commit).path
-    cluster.load(list(build_images(source, commit)))
-    deploy(cluster, source / "charts/gossip-price", commit)
-    network = Network(cluster, "prices")
-    network.database = Database(cluster, "prices", "eth-usd-postgres", "eth-usd-postgres")
-    manifest = yaml.safe_load((source / "examples/network.yaml").read_text())
-    manifest["spec"] |= {part: make_network()["spec"][part] for part in ("price", "consensus")}
-    del manifest["spec"]["price"]["maxRolloutChange"]  # CRDs before 0.5.0 reject it
-    network.make_namespace()
-    network.apply(manifest)
+@pytest.fixture(scope="module")
+def old_chart(cluster, tmp_path_factory):
+    source = extract_release(LAST_RELEASE, tmp_path_factory.mktemp("release")).path
+    cluster.load(list(build_images(source, LAST_RELEASE)))
+    return source / "charts/gossip-price"
+
+
+@pytest.fixture
+def network(cluster, old_chart):
+    """An empty namespace, with the last release's operator and CRD."""
+    deploy(cluster, old_chart, LAST_RELEASE)
+    with open_network(cluster, f"prices-{next(NUMBERS)}") as network:
+        yield network
+    cluster.helm("uninstall", NAME, "-n", NAMESPACE, "--wait")
+
+
+def list_tags(network):
+    pods = sorted(network.find_node_pods().items())
+    return [pod["spec"]["containers"][0]["image"].rpartition(":")[2] for _, pod in pods]
+
+
+def read_pods(network):
+    return {number: pod["metadata"]["uid"] for number, pod in network.find_node_pods().items()}
+
+
+def test_upgrade_and_the_documented_rollback_lose_no_round(cluster, old_chart, network, tmp_path):
+    # For a band, the last release checks the image in a Job.
+    network.apply(make_network(pairs=[{"name": "ETH-USD", "band": True}]))
     network.wait()
     document = network.get_document()
     identities = network.read_identities()
-    eventually(
-        "a price is stored", lambda: verify_database(network.database, document, tmp_path)["rows"]
-    )
-    before = verify_database(network.database, document, tmp_path)
+    network.database.wait_for_price(after=int(time.time()))
+    first = get_round()
 
     deploy(cluster, CHART, images.NODE.tag)
     network.wait_for_upgrade()
-    running = [pod["spec"]["containers"][0]["image"] for pod in network.list_pods("node")]
-    assert running == [str(images.NODE)] * 4
+    assert list_tags(network) == [images.NODE.tag] * 4
+    assert "-check-" not in network.kubectl("get", "jobs")
     network.database.wait_for_price(after=int(time.time()))
-    network.apply(manifest)
-    network.wait()
+
+    environ = {
+        "KUBECONFIG": str(cluster.kubeconfig),
+        "OLD_CHART": str(old_chart),
+        "OLD_REVISION": "1",
+    }
+    for commands in read_rollback():
+        run("sh", "-ec", f"cd {tmp_path}\n{commands}", environ=environ)
+    network.wait_for_upgrade()
+    assert list_tags(network) == [LAST_RELEASE] * 4
+    network.database.wait_for_price(after=int(time.time()))
+
+    check_no_round_lost(network, "upgraded from the last release and rolled back", first)
     assert network.read_identities() == identities
-    assert network.get()["status"]["networkId"] == json.loads(document)["epochs"][0]["networkId"]
-    after = verify_database(network.database, document, tmp_path)
-    assert after["from"] == before["from"]
-    assert after["rows"] > before["rows"]
+    assert network.get_document() == document
+    assert verify_database(network.database, document, tmp_path)["proven"]
 
 
-def test_stop_survives_an_upgrade_and_the_documented_rollback_drops_no_field(cluster, tmp_path):
-    charts = {}
-    for commit in ("1fec713", "f3b624a"):
-        source = extract_release(commit, tmp_path / commit).path
-        cluster.load(list(build_images(source, commit)))
-        charts[commit] = source / "charts/gossip-price"
-        deploy(cluster, charts[commit], commit)
-    network = Network(cluster, "prices")
-    network.make_namespace()
+def test_stop_survives_an_upgrade(cluster, network):
     network.apply(make_network())
     network.wait()
     feed = make_source("feed")
     network.patch_spec(price={"sources": [feed | {"scale": "100"}]})
     broken, _ = network.wait_for_stop()
 
-    def list_tags():
-        pods = sorted(network.find_node_pods().items())
-        return [pod["spec"]["containers"][0]["image"].rpartition(":")[2] for _, pod in pods]
-
     deploy(cluster, CHART, images.NODE.tag)
-    stopped = ["f3b624a"] * 4
+    stopped = [LAST_RELEASE] * 4
     stopped[broken] = images.NODE.tag
-    eventually("the broken member has the new image", lambda: list_tags() == stopped, 300)
+    eventually("the broken member has the new image", lambda: list_tags(network) == stopped, 300)
     network.wait_for_stop()
-    assert list_tags() == stopped
+    assert list_tags(network) == stopped
     assert network.get()["status"]["rollout"]["onTrial"] == [broken]
 
-    # The user reverts the edit, but forgets to remove the field that 0.4.0 lacks.
     network.patch_spec(price={"sources": [feed]})
-    environ = {
-        "KUBECONFIG": str(cluster.kubeconfig),
-        "OLD_CHART": str(charts["1fec713"]),
-        "OLD_REVISION": "1",
-    }
-    for commands in read_rollback():
-        run("sh", "-ec", f"cd {tmp_path}\n{commands}", environ=environ)
-    assert "maxRolloutChange" in network.wait_condition("Stalled", "True", "InvalidSpec")["message"]
-    assert list_tags() == [images.NODE.tag] * 4
-    network.patch_spec(price={"maxRolloutChange": None})
-    network.wait_for_upgrade()
-    assert list_tags() == ["1fec713"] * 4
-
-    deploy(cluster, CHART, images.NODE.tag)
     network.wait_for_upgrade()
     network.database.wait_for_price(after=int(time.time()))
     prices = [one.price for one in network.database.read()]
     assert max(prices) < 2 * min(prices)
+
+
+def test_pinned_image_keeps_running_and_a_setting_that_it_lacks_stops_at_one_member(
+    cluster, network
+):
+    pinned = {"image": f"{images.NODE.repository}:{LAST_RELEASE}"}
+    network.apply(make_network(nodes=pinned))
+    network.wait()
+    before = read_pods(network)
+    first = get_round()
+    deploy(cluster, CHART, images.NODE.tag)
+    network.wait_for_upgrade()
+    assert read_pods(network) == before
+
+    # This stands for the variable of a field that is newer than the image.
+    container = {"name": "node", "env": [{"name": "GP_FUTURE", "value": "1"}]}
+    network.patch_spec(nodes={"podTemplate": {"spec": {"containers": [container]}}})
+    broken, message = network.wait_for_stop()
+    assert "the image does not support GP_FUTURE" in message
+
+    network.patch_spec(nodes={"podTemplate": None})
+    network.wait()
+    after = read_pods(network)
+    assert [number for number in before if after[number] != before[number]] == [broken]
+    check_no_round_lost(network, "unknown setting on a pinned image", first)

@@ -15,7 +15,7 @@ import httpx
 import pytest
 
 from compat.hosts import API_KEY, INTERVAL_S, MEMBER, PASSWORD, Hosts, configure, read_json
-from compat.source_tree import extract_release
+from compat.source_tree import LAST_RELEASE, ROOT, extract_release
 from gossip_price import __version__
 from gossip_price.localnet.postgres import EmbeddedPostgres
 from support.localnet.guide import (
@@ -48,14 +48,21 @@ def add_pair_without_a_restart(hosts: Hosts) -> int:
     return added
 
 
+def upgrade(hosts: Hosts, one: Host) -> None:
+    """Upgrade a member in place. A change of PYTHONPATH replaces `pip install`."""
+    one.variables |= {"CHECKOUT": str(ROOT), "PYTHONPATH": str(ROOT / "node")}
+    one.run(read_block(HOST, "Upgrade the member", edits={"/opt/gossip-price/bin/pip": "true"}))
+    hosts.start(one, read_block(HOST, "Start the member"))
+    assert read_version(one) == __version__
+
+
 def change_interval_and_upgrade(hosts: Hosts) -> None:
-    """Double the interval, and meanwhile upgrade a member in place, except for `pip install`."""
+    """Double the interval, and meanwhile repeat a member's upgrade."""
     acme, *_ = everyone = hosts.everyone
     longer = {"30s": f"{2 * INTERVAL_S}s"}
     _, slowed = hosts.change(read_block(JOINT, "Change the interval", 0, longer))
     run_everywhere(everyone, read_block(JOINT, "Change the interval", 1, longer))
-    acme.run(read_block(HOST, "Upgrade the member", edits={"/opt/gossip-price/bin/pip": "true"}))
-    hosts.start(acme, read_block(HOST, "Start the member"))
+    upgrade(hosts, acme)
     assert hosts.wait_for_all_to_sign(slowed) % (2 * INTERVAL_S) == 0
     assert "manifest_differs" not in acme.read_log(MEMBER)
 
@@ -69,23 +76,20 @@ def hosts(tmp_path: Path, postgres_server: EmbeddedPostgres) -> Iterator[Hosts]:
 
 def test_upgrade_pair_changes_and_key_rotation_lose_no_round(hosts: Hosts, tmp_path: Path) -> None:
     acme, *others = everyone = hosts.everyone
-    release = extract_release("8ddf1a7", tmp_path / "release")
+    release = extract_release(LAST_RELEASE, tmp_path / "release")
     for one in others:
-        hosts.start_release(one, release)
-    configure(acme)
-    acme.run(read_block(HOST, "Start the member"))
+        one.variables |= {"CHECKOUT": str(release.path), "PYTHONPATH": str(release.path / "node")}
+    for one in everyone:
+        configure(one)
+        one.run(read_block(HOST, "Start the member"))
     first = hosts.wait_for_all_to_sign(0)
-    assert list(map(read_version, others)) == ["0.2.0"] * 3
+    assert list(map(read_version, others)) == [release.run("--version").split()[-1]] * 3
     assert "manifest_" not in acme.read_log(MEMBER)
 
     hosts.start(acme, read_block(HOST, "Restart the member"))
     for one in others:
-        restarted = time.time()
-        configure(one)
-        hosts.wait_for_all_to_sign(restarted)
-        one.run(read_block("run/earlier-releases.md", "Move from 0.2.0 to the unit"))
-        hosts.start(one, read_block(HOST, "Start the member"))
-        assert read_version(one) == __version__
+        hosts.wait_for_all_to_sign(time.time())
+        upgrade(hosts, one)
     added = add_pair_without_a_restart(hosts)
 
     code, refusal = acme.attempt(read_block(JOINT, "Remove a pair", edits={" --allow-removal": ""}))

@@ -1,4 +1,4 @@
-"""Run the same generated edits and faults under 0.5.0's operator and under this one.
+"""Run the same generated edits and faults under the last release's operator and under this one.
 
 The reconcilers are real. The API server, the pods, the exchange and the consensus are imitated.
 """
@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from compat.source_tree import CURRENT, ROOT, extract_release
+from compat.source_tree import CURRENT, LAST_RELEASE, ROOT, extract_release
 
 pytestmark = pytest.mark.long
 
@@ -20,7 +20,7 @@ def run_stories(tree):
 
 
 def test_no_sequence_costs_more_prices_or_delays_a_repair(tmp_path):
-    before = run_stories(extract_release("f3b624a", tmp_path))
+    before = run_stories(extract_release(LAST_RELEASE, tmp_path))
     after = run_stories(CURRENT)
     for kind in ("mistakes", "repairs"):
         for seed, (old, new) in enumerate(zip(before[kind], after[kind], strict=True)):
@@ -28,8 +28,5 @@ def test_no_sequence_costs_more_prices_or_delays_a_repair(tmp_path):
             assert new["wrong"] == 0, case
             assert new["lost"] <= old["lost"] + old["wrong"], case
             assert new["repair_steps"] is not None, case
-            # Once a mistake has broken all members, they are repaired together, and so sooner.
-            if kind == "repairs" or old["broken"] == 1:
-                assert new["repair_steps"] <= old["repair_steps"], case
+            assert new["repair_steps"] <= old["repair_steps"], case
     assert {one["broken"] for one in after["mistakes"]} == {1}
-    assert max(one["broken"] for one in before["mistakes"]) > 1

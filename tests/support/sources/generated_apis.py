@@ -1,7 +1,7 @@
 """Generated custom APIs and manifests, observed by the real source code on a simulated clock.
 
 Every entry of an API has its own number, so a quote shows from which entry it was read. HTTP is
-imitated. `python -m support.sources.generated_apis N` prints N cases, also under a release.
+imitated.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import asyncio
 import json
 import random
-import sys
 from contextlib import aclosing
 from unittest.mock import patch
 
@@ -157,7 +156,3 @@ def observe(api):
     transport = httpx.MockTransport(api.handle)
     with patch.object(observer, "make_client", lambda *_: httpx.AsyncClient(transport=transport)):
         return simulate(main)
-
-
-if __name__ == "__main__":
-    print(json.dumps([observe(Api(seed)) for seed in range(int(sys.argv[1]))]))

@@ -111,7 +111,7 @@ def test_failing_endpoint_fails_a_dry_run_without_leaking_its_key(
         ("--chain URL --chian URL", "unrecognized arguments"),
         (f"--chain URL --rpc rpc.example/v2/{KEY}", "unrecognized arguments: --rpc rpc.example/"),
         (f"--chain URL --rpc=localhost:8545/{KEY}", "unrecognized arguments"),
-        ("--chain-=URL", "ambiguous option"),
+        ("--chain URL --chain-=URL", "unrecognized arguments"),
         ("--chain URL --chain-id URL", "invalid chain ID"),
         ("--chain URL --metrics 70000", "invalid port"),
         ("--chain URL --large-move-fee-max 100", "more than --fee-max (100 gwei)"),
@@ -163,7 +163,9 @@ def test_threshold_without_pairs_is_the_default_wherever_it_stands(
 ) -> None:
     endpoint.status = 401
     monkeypatch.setattr(push, "Pusher", spy := Mock(wraps=push.Pusher))
-    deviations = "--deviation 9 --dev=usdc-usd,DAI-USD=0.1% --deviation 2 --deviation DAI-USD=0"
+    deviations = (
+        "--deviation 9 --deviation=usdc-usd,DAI-USD=0.1% --deviation 2 --deviation DAI-USD=0"
+    )
     dry_run("--chain", endpoint.url, *deviations.split(), "--heartbeat", "NAV-USD=2d")
     policy = spy.call_args.args[3]
     assert (policy.deviation_bp, policy.pair_deviations_bp) == (200, {"USDC-USD": 10, "DAI-USD": 0})

@@ -21,7 +21,7 @@ def network(cluster, release):
 
 
 def list_jobs(network):
-    selector = "--selector=app.kubernetes.io/component in (migration, image-check)"
+    selector = "--selector=app.kubernetes.io/component=migration"
     return json.loads(network.kubectl("get", "jobs", selector, "-o=json"))["items"]
 
 
@@ -46,11 +46,11 @@ def wait_for_repetition(network, jobs):
 
 
 def test_jobs_finish_despite_a_sidecar_and_are_repeated_after_a_ttl(network, tmp_path):
-    spec = {"nodes": {"evidenceSize": "64Mi"}, "backup": {"schedule": "* * * * *"}}
+    spec = {"backup": {"schedule": "* * * * *"}}
     with inject_sidecars(network.cluster, network.namespace, tmp_path):
         network.apply(make_network(**spec))
         network.wait()
-        assert [job["status"].get("active") for job in list_jobs(network)] == [1, 1]
+        assert [job["status"].get("active") for job in list_jobs(network)] == [1]
         for _ in range(3):  # the first dump, and two of which one would block the other
             wait_for_next_dump(network)
 

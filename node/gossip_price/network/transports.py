@@ -35,7 +35,7 @@ def select_transport(choice: TransportChoice | None, member: int | None) -> Tran
 def make_transport_variables(choice: TransportChoice | None, member: int | None) -> dict[str, str]:
     """Return the GP_* variables that select the transport of a member or bootstrap node.
 
-    The default needs none: adding a variable restarts the pods, and older images reject this one.
+    The default needs none, because adding a variable restarts the pods.
     """
     name = select_transport(choice, member)
     return {} if name is TransportName.BUILTIN else {"GP_TRANSPORT": name.value}

@@ -23,8 +23,10 @@ PROBE_FAILURE: Final = "probeFailure"
 _STOPPED_CODES: Final = (0, 137, 143)
 #: A new pod can exit this often merely because its signer or database is not reachable yet.
 _HARMLESS_RESTARTS: Final = 2
-#: How older releases reject a newer setting. The end of that log is a list of names.
-_UNKNOWN_SETTING: Final = re.compile(r"^(GP_\w+): an unknown name", re.MULTILINE)
+#: How a node rejects a variable, or a field in its value. A long list of known names follows.
+_UNKNOWN_SETTING: Final = re.compile(
+    r"^(GP_\w+): (?:unknown setting|(?:.*?; )??(\S+): unknown field);", re.MULTILINE
+)
 #: Every error of a migration names the command, or the package in a traceback.
 _MIGRATION_OUTPUT: Final = re.compile(r"gossip-price[ :]|\bgossip_price/")
 
@@ -221,17 +223,23 @@ def _describe_exit(container: str | None, ended: Mapping[str, Any]) -> str:
     has_migration_log = container == names.MIGRATION_CONTAINER and reason == "Error" and log
     if container in (names.POSTGRES, names.PARAMETERS_CHECK) and reason != "StartError":
         detail = find_crash_cause(log)
-    elif unknown := _UNKNOWN_SETTING.search(log):
-        detail = (
-            f"the image does not support {unknown[1]}; use a newer image, or remove the spec"
-            " field that sets it"
-        )
+    elif unknown := find_unknown_setting(log):
+        detail = f"the image does not support {unknown}; use a newer image, or remove that setting"
     elif has_migration_log and not _MIGRATION_OUTPUT.search(log):
         prefix = f"{FOREIGN_IMAGE}: "
         detail = prefix + _keep_end(log, room - len(prefix))
     else:
         detail = _keep_end(log, room)
     return _format_reason({"reason": reason, "message": detail or f"exit code {ended['exitCode']}"})
+
+
+def find_unknown_setting(log: str) -> str | None:
+    """Return the first setting that a node's log rejects as unknown, if there is one."""
+    found = _UNKNOWN_SETTING.search(log)
+    if found is None:
+        return None
+    variable, field = found.groups()
+    return f"{field} in {variable}" if field else variable
 
 
 def _keep_end(log: str, length_max: int) -> str:

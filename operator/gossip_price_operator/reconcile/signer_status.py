@@ -6,18 +6,15 @@ signer may recover, and is left to the NodesReady condition.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
-from gossip_price_operator.cluster.workloads import get_number
+from gossip_price_operator.cluster.workloads import find_unknown_setting, get_number
 from gossip_price_operator.model.conditions import make_printable, shorten
 from gossip_price_operator.model.values import Inputs, Manifest, Wait
 
 #: A node's exit code for an error that a restart cannot fix.
 _MISCONFIGURED: Final = 2
-#: How releases without signers reject the variable.
-_UNKNOWN_VARIABLE: Final = re.compile(r"GP_SIGNER: .*unknown")
 _QUOTED_CHARS_MAX: Final = 500
 
 
@@ -30,13 +27,7 @@ def find_signer_waits(inputs: Inputs, pods: Iterable[Manifest]) -> Iterator[Wait
             continue
         ended = _find_last_exit(pod)
         output = str(ended.get("message") or "").strip()
-        if _UNKNOWN_VARIABLE.search(output):
-            message = (
-                f"node {number} cannot start, because its image does not support signers; remedy:"
-                " set spec.nodes.image to a release that does"
-            )
-            yield Wait("SignerUnsupported", message, is_stalled=True)
-        elif ended.get("exitCode") == _MISCONFIGURED and output:
+        if ended.get("exitCode") == _MISCONFIGURED and output and not find_unknown_setting(output):
             # Earlier lines are log entries.
             error = shorten(make_printable(output.splitlines()[-1]), _QUOTED_CHARS_MAX)
             message = (

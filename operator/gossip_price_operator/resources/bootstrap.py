@@ -68,7 +68,7 @@ def make_bootstrap(inputs: Inputs) -> Manifest:
                 {"name": "tmp", "mountPath": "/tmp"},  # noqa: S108  # private to the pod
             ],
             **make_http_probes(),
-            # Lets the status quote an older image's refusal of GP_TRANSPORT.
+            # Lets the status say why the transport does not start.
             **({"terminationMessagePolicy": "FallbackToLogsOnError"} if variables else {}),
         },
         volumes=[_make_keys_volume(inputs), make_network_volume(inputs), make_tmp_volume()],

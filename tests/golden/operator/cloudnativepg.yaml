@@ -889,7 +889,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 4586da2e7b03bee0
+    gossip-price.io/template-hash: e1c7d5047ec529d0
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1024,6 +1024,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1111,7 +1112,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 162242bd2dace468
+    gossip-price.io/template-hash: bba78bdde11045ad
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1246,6 +1247,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1333,7 +1335,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 4353113f881149b7
+    gossip-price.io/template-hash: f4fb6338ee636e00
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1468,6 +1470,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:

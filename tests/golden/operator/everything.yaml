@@ -2424,7 +2424,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: a907308706790633
+    gossip-price.io/template-hash: 3e2490f0bce5d976
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2593,6 +2593,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -3011,7 +3012,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: d70cbc83657c63d1
+    gossip-price.io/template-hash: a52b96ce718f682b
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3180,6 +3181,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -3598,7 +3600,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 93308501bb7b271c
+    gossip-price.io/template-hash: 6b7907f5fb3beabc
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3767,6 +3769,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:

@@ -981,7 +981,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: 0e3d0b389163989d
+    gossip-price.io/template-hash: ac9a4cc84d8f9778
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1116,6 +1116,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1203,7 +1204,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: 054baf368ffcc3f2
+    gossip-price.io/template-hash: 5f54202549779f96
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1338,6 +1339,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:
@@ -1425,7 +1427,7 @@ metadata:
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 199dda61d708932b
+    gossip-price.io/template-hash: c01517620226bd13
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -1560,6 +1562,7 @@ spec:
               command:
               - sleep
               - '5'
+        terminationMessagePolicy: FallbackToLogsOnError
       volumes:
       - name: keys
         secret:

@@ -125,8 +125,7 @@ class FaultyCluster(MarketCluster):
             self.query_restarted()
         found = await super().fetch(addresses)
         for number, health in found.items():
-            if hasattr(health, "queried_at"):  # earlier releases run in this cluster too
-                found[number] = replace(health, queried_at=self._queried_at.get(number))
+            found[number] = replace(health, queried_at=self._queried_at.get(number))
         return found
 
     def next_round(self):

@@ -126,7 +126,7 @@ async def run_mistake(seed):
     story = await _begin(seed)
     cluster = story.cluster
     story.edit_wrongly()
-    while not cluster.restarts:  # an image check can come first
+    while not cluster.restarts:  # the last release's image check can come first
         await story.step()
     weights = {
         story.edit_wrongly: 2,

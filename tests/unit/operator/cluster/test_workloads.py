@@ -51,15 +51,6 @@ def test_reports_why_migration_is_failing(pod: dict[str, Any], expected: str | N
     assert reported is None if expected is None else expected in (reported or "")
 
 
-def test_names_the_setting_that_a_released_image_rejects() -> None:
-    log = f"GP_TRANSPORT: an unknown name given, allowed: one of {30 * 'GP_ACCESS, '}GP_WEIGHTS\n"
-    pod = make_pod(lastState={"terminated": {"exitCode": 2, "message": log}})
-    assert find_workload_problem({}, [pod]) == (
-        "Error: the image does not support GP_TRANSPORT; use a newer image, or remove the spec"
-        " field that sets it"
-    )
-
-
 def test_ignores_migration_failures_from_before_database_was_ready() -> None:
     ready = {"type": "Ready", "status": "True", "lastTransitionTime": "2026-12-24T10:03:00Z"}
     database = make_pod(labels={"app.kubernetes.io/component": "postgres"}, conditions=(ready,))

@@ -123,8 +123,7 @@ WRONG_KEY = f"AWS KMS key alias/node: its key has address {OTHER}, but {WALLET} 
     ("code", "output", "reason", "text"),
     [
         (2, f'{{"event": "starting"}}\n{WRONG_KEY}\n', "SignerRefused", f"start: {WRONG_KEY};"),
-        # The output of release a0bdc29.
-        (2, "GP_SIGNER: an unknown name given, allowed: …", "SignerUnsupported", "nodes.image"),
+        (2, "GP_FUTURE: unknown setting; expected one of …", "NotStalled", ""),
         (1, "AWS KMS key alias/node: timeout", "NotStalled", ""),
     ],
 )

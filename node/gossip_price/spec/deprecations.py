@@ -9,7 +9,7 @@ from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import Problem
 from gossip_price.spec.parts import NetworkSpec, PairSpec
 
-MODE_WARNING: Final = "deprecated: every network agrees on one report per round; remove it"
+_MODE_WARNING: Final = "deprecated: every network agrees on one report per round; remove it"
 
 
 def find_deprecations(spec: NetworkSpec) -> list[Problem]:
@@ -21,7 +21,7 @@ def _find(spec: NetworkSpec) -> Iterator[tuple[str, str]]:
     consensus = spec.consensus
     count = spec.nodes.count
     if consensus.mode is not None:
-        yield "spec.consensus.mode", MODE_WARNING
+        yield "spec.consensus.mode", _MODE_WARNING
     threshold = consensus.compute_threshold(count)
     if consensus.minimum_signers not in (None, threshold):
         yield (

@@ -54,7 +54,7 @@ class EventStream:
         request = Request(scope)
         pair = select_pair(Parameters(request, ("pair",)), self._list_pairs())
         if pair is None and "text/event-stream" not in request.headers.get("accept", ""):
-            # An older release refuses this request; an endless response would block its clients.
+            # An endless response would block a client that expects a whole one.
             detail = (
                 "pair: required because the network has several pairs; to receive all pairs, "
                 "send the header Accept: text/event-stream"

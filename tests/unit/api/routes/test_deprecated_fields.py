@@ -1,4 +1,4 @@
-"""Requests and response fields that clients of release c496f34 use."""
+"""Deprecated response fields, and requests for the rounds and events of all pairs."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from msgspec import to_builtins
 
+from gossip_price.api.openapi.document import make_document
 from gossip_price.core.events import Diagnostic, DiagnosticKind
-from gossip_price.verifier import verify
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import PRICE, make_network
 
@@ -45,15 +45,22 @@ def read_events(node: ApiNode, after: int) -> list[tuple[int, str, Any]]:
     return [(int(number), name, json.loads(data)) for number, name, data in found]
 
 
-async def test_latest_price_of_one_pair_is_also_at_the_top_level(node: ApiNode) -> None:
-    latest = await get(node, "prices/latest?pair=ETH-USD")
-    assert verify(latest, "0x" + DOCUMENT.hash.hex()).price == 2500
-    assert latest["observedAt"] == latest["time"]
-    assert latest.pop("prices") == [latest]
-
-
-async def test_latest_prices_of_several_pairs_have_no_top_level_price(node: ApiNode) -> None:
+async def test_latest_prices_have_no_top_level_price(node: ApiNode) -> None:
     assert list(await get(node, "prices/latest")) == ["prices", "missing"]
+    latest = await get(node, "prices/latest?pair=ETH-USD")
+    assert list(latest) == ["prices"]
+    assert latest["prices"][0]["observedAt"] == latest["prices"][0]["time"]
+
+
+def test_deprecated_fields_are_optional_in_the_schema() -> None:
+    is_required = {
+        name: name in schema["required"]
+        for schema in make_document()["components"]["schemas"].values()
+        for name, field in schema.get("properties", {}).items()
+        if field.get("deprecated")
+    }
+    names = ("observedAt", "observations", "proposals", "mode", "decimals")
+    assert is_required == dict.fromkeys(names, False)
 
 
 async def test_rounds_without_a_pair_list_every_pair(node: ApiNode) -> None:

@@ -53,7 +53,9 @@ async def test_rename_restarts_nothing_and_survives_the_loss_of_either_config_ma
     for name in ("eth-epochs", "eth-network"):
         await api.delete("configmaps", name)
         await eventually(f"{name} is recreated", has_both)
-        assert (await api.get("configmaps", name))["data"] == after
+        assert (await api.get("configmaps", "eth-network"))["data"] == after
+        record = (await api.get("configmaps", "eth-epochs"))["data"]
+        assert record == {"network.json": after["network.json"]}
 
     await api.change("pricenetworks", "eth", {"spec": {"memberNames": None}})
     await wait_ready(cluster, api)

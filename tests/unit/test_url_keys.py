@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 
 import pytest
@@ -55,7 +54,7 @@ async def ask_client(url: str) -> str:
 
 async def ask_pusher(url: str) -> str:
     async with make_client() as client:
-        node = NodeSource(url, client, time.monotonic)
+        node = NodeSource(url, client)
         await node.refresh_epochs()
     return f"{node.name}: {node.epochs_error}"
 

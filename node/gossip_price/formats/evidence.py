@@ -17,7 +17,7 @@ from gossip_price.network.status_response import Address, Hash, ResponseBody
 #: It is outside /api, so that a proxy that publishes the API does not publish exchanges' quotes.
 PATH: Final = "/evidence/v1/round"
 NOTICE: Final = "This evidence is diagnostic and unsigned. Only a verified price is proof."
-#: Begins the detail of the route's own 404, which an older node or a proxy does not send.
+#: Begins the detail of the route's own 404, which a proxy does not send.
 NO_EVIDENCE: Final = "no evidence"
 DETAIL_CHARS_MAX: Final = 500
 

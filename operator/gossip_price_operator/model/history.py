@@ -1,8 +1,7 @@
 """Decide whether a network still has the database and the dumps that it had before.
 
 A database is identified by its store ID, which the first migration generates and every kind of
-restore preserves. Where no store ID is known, as for dumps or nodes of earlier releases, the
-volume identifies the data.
+restore preserves. Where no store ID is known, as for dumps, the volume identifies the data.
 """
 
 from __future__ import annotations

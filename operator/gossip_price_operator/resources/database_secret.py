@@ -16,7 +16,6 @@ from typing import Final
 from gossip_price.parsing.database_url import (
     DatabaseUrl,
     DatabaseUrlError,
-    find_identity_option,
     set_options,
 )
 from gossip_price.spec.pod_values import PodTemplate
@@ -56,9 +55,7 @@ def _require_verification(url: str) -> str:
     """Return the URL with the mounted CA, and verify-full unless it asks for verify-ca."""
     mode = "verify-full"
     with suppress(DatabaseUrlError):  # the migration Job reports an invalid URL
-        options = DatabaseUrl.parse(url).options
-        # Images of version 0.1.0 ignore the options that need verify-full.
-        if options.get("sslmode") == "verify-ca" and not find_identity_option(options):
+        if DatabaseUrl.parse(url).options.get("sslmode") == "verify-ca":
             mode = "verify-ca"
     return set_options(url, {"sslmode": mode, "sslrootcert": f"{DATABASE_PATH}/{CA_KEY}"})
 

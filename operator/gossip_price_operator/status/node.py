@@ -137,7 +137,7 @@ def check_peers(
     alone = [number for number, health in responses.items() if health.peers == 0]
     if alone:
         has_one_member = document is not None and len(document.members) == 1
-        # A sole member asks for peers if others are announced, or if it is older than 0.7.0.
+        # A sole member asks for peers if others are announced.
         wants_peers = any("peers" in responses[number].problems for number in alone)
         if has_one_member and not wants_peers:
             return condition(Truth.TRUE, "SoleMember", "the network's only member needs no peer")

@@ -472,10 +472,6 @@ data:
     : \"16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh\"\n    }\n   ]\n  }\n ],\n \"peers\": {\n\
     \  \"bootstrap\": [\n   \"/dns/a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-0.a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [],\n  \"announced\": []\n }\n}\n"
-  member-names.json: "{\n  \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\": \"a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-1\"\
-    ,\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\": \"a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-2\"\
-    ,\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0\"\
-    \n}\n"
 ---
 apiVersion: v1
 kind: ConfigMap

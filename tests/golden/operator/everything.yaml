@@ -893,11 +893,6 @@ data:
     ,\n   \"/dns4/bootstrap.partner.example/tcp/8000/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [\n   \"16Uiu2HAkvjv2YEcFyjkCTXDbdXqYcVGzAY4XaEfgaq9rZzdq98kt\"\
     ,\n   \"16Uiu2HAmNjwtP1Smxc2NJdBTMrtzJLpAm4ATNYHeqS3oRYLs5aA9\"\n  ],\n  \"announced\": []\n }\n}\n"
-  member-names.json: "{\n  \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\": \"treasury-node-3\",\n  \"\
-    0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\": \"Globex\",\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\"\
-    : \"treasury-node-2\",\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"treasury-node-0\",\n \
-    \ \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\": \"treasury-node-5\",\n  \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\"\
-    : \"treasury-node-6\",\n  \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\": \"treasury-node-4\"\n}\n"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -4432,8 +4427,7 @@ spec:
         network_job: prices/treasury-nodes
       annotations:
         summary: 'Database maintenance is blocked: {{ $labels.reason }}.'
-        description: For old_node, upgrade or stop every older node that uses this database. For old_schema,
-          run gossip-price migrate.
+        description: Run gossip-price migrate.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMaintenanceBlocked.md
     - alert: GossipPriceQuorumLost
       expr: max by (namespace, app_kubernetes_io_instance) (gossip_price_quorum_margin{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4888,9 +4882,6 @@ spec:
     - alert: GossipPriceContractOld
       expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         > max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_pair_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
-        or max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) (gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
-        > on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) group_left () max by (namespace,
-        app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_price_age_max_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceContractOld",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}
         == 1 unless on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher, pair) gossip_price_push_price_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}

@@ -563,8 +563,6 @@ data:
     \  \"bootstrap\": [\n   \"/dns/open-bootstrap-0.open-bootstrap.prices.svc/tcp/8000/p2p/16Uiu2HAmNAMaQ7dkJFgnd76MtEvHvC57Qu4mqpgSGUdVwPZ1dtQm\"\
     ,\n   \"/dns4/b.partner.example/tcp/9001/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq\"\
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [],\n  \"announced\": []\n }\n}\n"
-  member-names.json: "{\n  \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\": \"open-node-1\",\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\"\
-    : \"open-node-2\",\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"open-node-0\"\n}\n"
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -36,9 +36,8 @@ def name_pairs(count: int) -> tuple[str, ...]:
 class PushWorld:
     """The host of a node's URL selects its behaviour.
 
-    `node` is honest, `released` fails a request if one pair has no price, `down` refuses
-    connections, `recent` lists only two epochs, and `byzantine` passes each response through
-    `tamper`.
+    `node` is honest, `down` refuses connections, `recent` lists only two epochs, and `byzantine`
+    passes each response through `tamper`.
     """
 
     def __init__(self, pairs: tuple[str, ...] = (PAIR,), version: int = 2, **terms: Any) -> None:
@@ -139,22 +138,22 @@ class PushWorld:
         self.node_requests.append(str(request.url))
         if host == "down" or not self.are_nodes_up:
             raise httpx.ConnectError(f"refused {request.url}")
-        status, body = self._answer(request.url, is_released=host == "released")
+        status, body = self._answer(request.url)
         text = json.dumps(body)
         content = (self.tamper(text) if host == "byzantine" else text).encode()
         return httpx.Response(status, stream=httpx.ByteStream(content))
 
-    def _answer(self, url: httpx.URL, *, is_released: bool) -> tuple[int, object]:
+    def _answer(self, url: httpx.URL) -> tuple[int, object]:
         if url.path.endswith("/epochs"):
             if url.host == "recent" and len(self.epochs) > 2:
                 return 200, make_epochs(dict(list(self.epochs.items())[-2:])) | {"partial": True}
             return 200, make_epochs(self.epochs)
         pairs = url.params["pair"].split(",")
         known = {pair for document in self.epochs for pair in document.pairs}
-        if not known.issuperset(pairs) or len(pairs) > 100 or (is_released and len(url.params) > 1):
+        if not known.issuperset(pairs) or len(pairs) > 100:
             return 400, {}
         prices = [self.prices[pair] for pair in pairs if pair in self.prices]
-        if not prices or (is_released and len(prices) < len(pairs)):
+        if not prices:
             return 404, {}
         omitted = {"document": None} if "brief" in url.params else {}
         return 200, {"prices": [price | omitted for price in prices]}

@@ -125,7 +125,7 @@ class FaultyCluster(MarketCluster):
             self.query_restarted()
         found = await super().fetch(addresses)
         for number, health in found.items():
-            found[number] = replace(health, queried_at=self._queried_at.get(number))
+            found[number] = replace(health, queried_at=self._queried_at.get(number, 0))
         return found
 
     def next_round(self):

@@ -130,6 +130,7 @@ class PricingCluster(KeyCluster):
                 prices=tuple(LastPrice(pair, "1", at, 4, at) for pair in outcomes),
                 priced=len(outcomes) - len(errors),
                 unpriced=frozenset(errors),
+                queried_pairs=frozenset(outcomes),
                 source_problem=next((f"{pair}: {why}" for pair, why in errors.items()), None),
                 source_problem_pair=next(iter(errors), None),
             )

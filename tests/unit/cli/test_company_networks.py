@@ -9,7 +9,6 @@ import select
 import socket
 import ssl
 import threading
-import time
 from contextlib import aclosing, closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -237,7 +236,7 @@ async def test_pusher_streams_through_a_tls_proxy_from_a_file(node, tmp_path, mo
         (tmp_path / "proxy").write_text(f"{proxy.login_url}\n")
         monkeypatch.setenv("GP_NODE_PROXY_FILE", str(tmp_path / "proxy"))
         async with make_client() as client:
-            source = NodeSource(node.url, client, time.monotonic)
+            source = NodeSource(node.url, client)
             async with aclosing(source.stream([PAIR])) as events:
                 assert list(map(bytes, await anext(events))) == [b"7"]
     assert proxy.requests
@@ -246,7 +245,7 @@ async def test_pusher_streams_through_a_tls_proxy_from_a_file(node, tmp_path, mo
 async def test_failed_tunnels_to_a_node_do_not_fill_the_pool(node, proxy, monkeypatch):
     monkeypatch.setenv("GP_NODE_PROXY", proxy.login_url)
     async with make_client() as client:
-        source = NodeSource(node.url, client, time.monotonic)
+        source = NodeSource(node.url, client)
         for proxy.is_broken in [True] * 64 + [False]:
             await source.refresh_epochs()
     assert len(node.requests) == 1

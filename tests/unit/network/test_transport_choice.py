@@ -88,9 +88,8 @@ def test_operator_restarts_only_the_pods_that_move_to_the_library(
         variables = {one["name"]: one.get("value") for one in container["env"]}
         assert variables.get("GP_TRANSPORT") == name
         assert (get_template_hash(before) == get_template_hash(after)) == (name is None)
-        # The status must be able to quote an older image's rejection of the variable.
-        is_quoted = container.get("terminationMessagePolicy") == "FallbackToLogsOnError"
-        assert is_quoted == (name is not None)
+        if name is not None:  # the status must be able to say why the library does not start
+            assert container["terminationMessagePolicy"] == "FallbackToLogsOnError"
 
 
 def load_in_subprocess(name: str, *, before: str = "", after: str = "") -> str:

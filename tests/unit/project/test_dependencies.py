@@ -36,7 +36,8 @@ def find_imports(directory):
 )
 def test_every_imported_package_is_declared(directory, extras):
     declared = {canonicalize_name(one.name) for one in list_declared(extras)}
-    builtin = {"gossip_price", "gossip_price_operator", *sys.stdlib_module_names}
+    builtin = {"gossip_price", "gossip_price_operator", "gossip_price_simulator"}
+    builtin |= sys.stdlib_module_names
     imported = set(find_imports(directory)) - builtin
     assert {module for module in imported if not map_modules()[module] & declared} == set()
 

@@ -13,32 +13,6 @@ ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 PATTERNS = ("*.md", "docs/**/*.md", "charts/*/README.md", "benchmarks/README.md")
 PAGES = sorted(page for pattern in PATTERNS for page in ROOT.glob(pattern))
-#: The paths and sections to which released messages, API descriptions, contracts, units and
-#: examples refer. tests/consistency/test_monitoring.py covers the runbooks of released alerts.
-RELEASED = {
-    "api": {"caching", "hermes", "limits", "reverse-proxies"},
-    "keys": {"recover-keys", "rotate-a-bootstrap-key"},
-    "networking": {"transports"},
-    "operations": {"rotate-keys"},
-    "operator": {"pushers"},
-    "sources": {"bands", "in-a-crash"},
-    "backup": set(),
-    "compatibility": set(),
-    "configuration": set(),
-    "contracts": set(),
-    "database": set(),
-    "guides/host": set(),
-    "guides/production": set(),
-    "guides/replace-an-oracle": set(),
-    "listeners": set(),
-    "organisations": set(),
-    "peer-protocol": set(),
-    "protocol": set(),
-    "pyth": set(),
-    "signers": set(),
-    "status": set(),
-    "storage": set(),
-}
 
 
 def list_anchors(page: Path) -> set[str]:
@@ -60,16 +34,10 @@ def test_pages_named_in_source_code_exist() -> None:
     files = [
         file for top in ("node", "operator", "simulator") for file in (ROOT / top).rglob("*.py")
     ]
+    files += (ROOT / "contracts").glob("*.sol")  # deployed contracts keep their source
     named = {name for file in files for name in re.findall(r"docs/[\w/-]+\.md", file.read_text())}
     assert named
     assert {name for name in named if not (ROOT / name).is_file()} == set()
-
-
-def test_pages_and_sections_that_releases_refer_to_remain_or_are_mapped() -> None:
-    index = (DOCS / "README.md").read_text()
-    moved = dict(re.findall(r"^\| `docs/(\S+)\.md` \| \[\S+\]\((\S+)\.md\)", index, re.MULTILINE))
-    for page, anchors in RELEASED.items():
-        assert anchors <= list_anchors(DOCS / f"{moved.get(page, page)}.md"), page
 
 
 def test_only_the_pages_that_contracts_name_lie_outside_the_folders() -> None:

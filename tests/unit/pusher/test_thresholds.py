@@ -112,7 +112,7 @@ def test_each_pair_is_too_old_by_its_own_heartbeat(make_priced):
     pusher = world.start(pair_heartbeats_s={FIRST: 60, SECOND: 86_400})
     world.run(pusher)
     assert [pusher.compute_age_max(pair) for pair in PAIRS] == [240, 172_920, 1320, 1320]
-    assert pusher.compute_age_max() == 172_920, "released rules apply this to every pair"
+    assert pusher.compute_age_max() == 172_920
     world.now += 300
     assert f"of {FIRST} (over 4m) is too old" in find_alerts(pusher, pusher.status)["old_price"]
     world.now += 3600

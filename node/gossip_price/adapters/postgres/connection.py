@@ -25,7 +25,7 @@ from gossip_price.ports import StoreUnavailableError
 CONNECT_TIMEOUT_S: Final = 5.0
 COMMAND_TIMEOUT_S: Final = 10.0
 #: The name in pg_stat_activity, with the schema revision that added the packed tier.
-#: Compaction recognises releases without the packed tier by their plain name, `gossip-price`.
+#: Compaction in 0.7.0 waits while any session has the plain name, `gossip-price`.
 APPLICATION_NAME: Final = "gossip-price r0002"
 MOVED: Final = "the database URL now names another server or database"
 

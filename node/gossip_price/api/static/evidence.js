@@ -106,10 +106,10 @@ function drawBody(evidence) {
   ];
 }
 
-/** The roster is that of the round's epoch, whose numbers may differ from today's. Older nodes send none. */
+/** The roster is that of the round's epoch, whose numbers may differ from today's. */
 function drawObserver({ member, roster }, index) {
   const own = index === member ? " (this node)" : "";
-  const observer = roster?.[index];
+  const observer = roster[index];
   return [observer?.name ? drawMember(observer) : String(index), own];
 }
 

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from msgspec import to_builtins
 
-from gossip_price.api.openapi.document import make_document
+from gossip_price.api.openapi.document import make_openapi
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import PRICE, make_network
@@ -55,7 +55,7 @@ async def test_latest_prices_have_no_top_level_price(node: ApiNode) -> None:
 def test_deprecated_fields_are_optional_in_the_schema() -> None:
     is_required = {
         name: name in schema["required"]
-        for schema in make_document()["components"]["schemas"].values()
+        for schema in make_openapi()["components"]["schemas"].values()
         for name, field in schema.get("properties", {}).items()
         if field.get("deprecated")
     }

@@ -168,35 +168,3 @@ def test_export_fails_for_rounds_that_an_outdated_node_may_lack(tmp_path, capsys
     assert path.exists() == (code == 0)
     expected = "may lack the rounds from 2027-01-16T00:01:00Z on" if code else "wrote 0 prices"
     assert expected in capsys.readouterr().err
-
-
-# These statuses are those of 0.5.0. `test_export_gaps.py` has those of later releases.
-@pytest.mark.parametrize(
-    ("changes", "catches_up", "code", "message"),
-    [
-        ({"catchingUpFrom": START + 60}, False, 0, "wrote 0 prices"),
-        ({}, True, 0, "wrote 0 prices"),
-        ({}, False, 2, "would be incomplete"),
-        ({"peers": {"members": 1}, "settledRound": START + 60}, False, 2, "would be incomplete"),
-        ({"peers": {"members": 1}}, False, 0, "reaches no quorum and may lack the rounds from"),
-    ],
-)
-def test_export_waits_for_a_node_that_is_catching_up(
-    tmp_path, capsys, monkeypatch, *, changes, catches_up, code, message
-):
-    monkeypatch.setattr("gossip_price.cli.export.node.CATCH_UP_WAIT_S", 3)
-    status = {"catchingUpFrom": START + 45, "settledRound": START + 30, "peers": {"members": 2}}
-    path = tmp_path / "prices.csv"
-    responses = {
-        "/api/v1/epochs": make_epochs(unsigned(FIRST)),
-        "/api/v1/status": status | changes,
-        "/api/v1/prices?limit=500&to=2027-01-16T00%3A01%3A00Z": {"prices": []},
-    }
-    with run_node() as node:
-        node.serve(responses)
-        later = responses | {"/api/v1/status": {}} if catches_up else responses
-        monkeypatch.setattr("time.sleep", lambda _seconds: node.serve(later))
-        options = ["--url", node.url, "--jobs=1", f"--until={START + 60}"]
-        assert run(["export", str(path), *options]) == code
-    assert path.exists() == (code == 0)
-    assert message in "".join(capsys.readouterr())

@@ -222,7 +222,6 @@ async def test_external_ca_overrides_sslmode_and_is_required(pem: str) -> None:
     [
         ("sslmode=verify-ca", "verify-ca"),
         ("sslmode=verify-ca&channel_binding=prefer&sslrootcert=system", "verify-ca"),
-        ("sslmode=verify-ca&channel_binding=require", "verify-full"),
         ("sslmode=verify-ca&sslmode=require", "verify-full"),
         ("sslmode=verify-ca&port=invalid", "verify-full"),
     ],

@@ -37,10 +37,9 @@ async def test_every_live_member_has_its_name_throughout_a_rotation_to_a_remote_
 async def test_upgrade_adds_the_names_and_stays_ready():
     cluster = KeyCluster()
     await cluster.start()
-    for name in ("eth-epochs", "eth-network"):
-        live = cluster.server.objects[k.CONFIG_MAP, name]
-        del live["data"][NAMES_FILE]
-        cluster.server.touch(live)
+    live = cluster.server.objects[k.CONFIG_MAP, "eth-network"]
+    del live["data"][NAMES_FILE]
+    cluster.server.touch(live)
     assert (await cluster.reconcile()).is_ready
     assert sorted(read_names(cluster).values()) == NODES
     assert {write.split()[1] for write in cluster.server.writes} == {"ConfigMap", "Pod"}
@@ -72,6 +71,6 @@ def test_names_give_way_to_a_full_network_file():
     assert len(decode_names(make_network_files(inputs, file)[1]["data"][NAMES_FILE])) == 260
     while len(file.encode()) < FILE_BYTES_MAX:
         file = msgspec.structs.replace(file, epochs=file.epochs + file.epochs[:1] * 20)
-    for config_map in make_network_files(inputs, file):
-        assert decode_names(config_map["data"][NAMES_FILE]) == {}
-        assert len("".join(config_map["data"].values()).encode()) <= 1 << 20
+    _, mounted = make_network_files(inputs, file)
+    assert decode_names(mounted["data"][NAMES_FILE]) == {}
+    assert len("".join(mounted["data"].values()).encode()) <= 1 << 20

@@ -241,7 +241,7 @@ async def test_write_is_retried_quickly_after_one_dead_connection(
     clock[0] += 5
     await cluster.reconcile()
     data = [
-        cluster.server.objects[k.CONFIG_MAP, f"eth-{name}"]["data"]
+        cluster.server.objects[k.CONFIG_MAP, f"eth-{name}"]["data"]["network.json"]
         for name in ("network", "epochs")
     ]
     assert "BTC-USD" in str(data[0])

@@ -119,7 +119,7 @@ export class Subscription {
       for await (const event of node.streamPrices(this.#scope, this.#pairs))
         await this.#accept(node, event);
     } catch (error) {
-      // An earlier release has no stream, and 503 means that the node has too many readers.
+      // A proxy may not publish the stream, and 503 means that the node has too many readers.
       if (![400, 404, 503].includes(error.status)) throw error;
     }
     const until = monotonicS() + POLLING_S;
@@ -137,7 +137,7 @@ export class Subscription {
     } catch (error) {
       if (![400, 404].includes(error.status)) throw error;
       this.#failures.set(node, error);
-      // An earlier release fails the whole request if one pair has no price.
+      // A node refuses the whole request if it does not know one pair.
       const middle = pairs.length >> 1;
       if (middle > 0) halves = [pairs.slice(0, middle), pairs.slice(middle)];
     }

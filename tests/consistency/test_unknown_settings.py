@@ -3,6 +3,8 @@
 tests/compat/live/test_unknown_settings.py does the same with the last release's node.
 """
 
+import re
+
 import pytest
 
 from gossip_price.cli import run
@@ -15,4 +17,4 @@ def test_operator_names_the_setting(name, variables, tmp_path, monkeypatch, caps
         monkeypatch.setenv(variable, value)
     monkeypatch.setattr("gossip_price.cli.node.become_service", lambda: None)
     assert run(["node"]) == 2
-    assert f"the image does not support {name};" in describe_exit(capsys.readouterr().err)
+    assert re.search(f"the image does not support {name};", describe_exit(capsys.readouterr().err))

@@ -21,11 +21,14 @@ _NO_IMAGE: Final = frozenset({"ErrImagePull", "ImagePullBackOff"})
 PROBE_FAILURE: Final = "probeFailure"
 #: Exit codes of a container that the kubelet stopped: a clean shutdown, SIGKILL and SIGTERM.
 _STOPPED_CODES: Final = (0, 137, 143)
+#: The lowest exit code of a process that a signal has ended.
+_SIGNALLED_MIN: Final = 129
 #: A new pod can exit this often merely because its signer or database is not reachable yet.
 _HARMLESS_RESTARTS: Final = 2
-#: How a node rejects a variable, or a field in its value. A long list of known names follows.
+#: How a node rejects a variable, or a field or preset in its value. Long lists of known names
+#: follow, so the start of the line may be missing from the part of the log that the kubelet keeps.
 _UNKNOWN_SETTING: Final = re.compile(
-    r"^(GP_\w+): (?:unknown setting|(?:.*?; )??(\S+): unknown field);", re.MULTILINE
+    r"(?:^|[:;] )(\S+)(?:: unknown setting|: unknown field| is not a preset);", re.MULTILINE
 )
 #: Every error of a migration names the command, or the package in a traceback.
 _MIGRATION_OUTPUT: Final = re.compile(r"gossip-price[ :]|\bgossip_price/")
@@ -217,7 +220,9 @@ def _find_container_problem(container: Mapping[str, Any], since: str) -> str | N
 
 def _describe_exit(container: str | None, ended: Mapping[str, Any]) -> str:
     """Summarise the `terminated` state of the named container, which has failed."""
-    log = str(ended.get("message") or "")
+    # A running node's last log lines do not explain why it was killed.
+    is_killed_node = container == names.NODE and ended["exitCode"] >= _SIGNALLED_MIN
+    log = "" if is_killed_node else str(ended.get("message") or "")
     reason = str(ended.get("reason") or "Error")
     room = PROBLEM_LENGTH_MAX - len(f"{reason}: ")
     has_migration_log = container == names.MIGRATION_CONTAINER and reason == "Error" and log
@@ -236,10 +241,7 @@ def _describe_exit(container: str | None, ended: Mapping[str, Any]) -> str:
 def find_unknown_setting(log: str) -> str | None:
     """Return the first setting that a node's log rejects as unknown, if there is one."""
     found = _UNKNOWN_SETTING.search(log)
-    if found is None:
-        return None
-    variable, field = found.groups()
-    return f"{field} in {variable}" if field else variable
+    return None if found is None else found[1]
 
 
 def _keep_end(log: str, length_max: int) -> str:

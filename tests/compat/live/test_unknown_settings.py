@@ -1,5 +1,7 @@
 """The operator names the setting on which a node of the last release exits."""
 
+import re
+
 from compat.source_tree import LAST_RELEASE, extract_release
 from support.kube.unknown_settings import CASES, describe_exit, make_variables
 
@@ -9,4 +11,4 @@ def test_operator_names_the_setting(tmp_path):
     for number, (name, variables) in enumerate(CASES.items()):
         log = tmp_path / f"{number}.log"
         assert release.start("node", log=log, **make_variables(tmp_path, variables)).wait() == 2
-        assert f"the image does not support {name};" in describe_exit(log.read_text())
+        assert re.search(f"the image does not support {name};", describe_exit(log.read_text()))

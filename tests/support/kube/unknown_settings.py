@@ -6,14 +6,19 @@ from gossip_price_operator.cluster.workloads import find_pod_problem
 
 _SOURCE = {"name": "own", "url": "http://127.0.0.1:9/{pair}", "path": ["price"]}
 _CHAIN = {"id": 1, "markets": [{"pair": "A-USD", "future": {}}]}
-#: The variables of a node, by the name that the status must have.
+#: The variables of a node, by a pattern for the name that the status must have.
 CASES = {
     "GP_FUTURE": {"GP_FUTURE": "1"},
-    "future in GP_SOURCES": {"GP_SOURCES": json.dumps([_SOURCE | {"future": 1}])},
-    "chain.markets[0].future in GP_SOURCES": {
+    "future": {"GP_SOURCES": json.dumps([_SOURCE | {"future": 1}])},
+    r"chain.markets\[0\].future": {
         "GP_SOURCES": json.dumps([{"name": "own", "url": "http://127.0.0.1:9", "chain": _CHAIN}])
     },
-    "ETH-USD.future in GP_PRICE_BOUNDS": {"GP_PRICE_BOUNDS": '{"ETH-USD": {"future": 1}}'},
+    "'future'": {"GP_SOURCES": json.dumps([_SOURCE, "future"])},
+    "ETH-USD.future": {"GP_PRICE_BOUNDS": '{"ETH-USD": {"future": 1}}'},
+    # The error repeats for each pair, and is longer than the log that the operator gets.
+    r"C\d+-USD.future": {
+        "GP_PRICE_BOUNDS": json.dumps({f"C{number}-USD": {"future": 1} for number in range(40)})
+    },
 }
 #: The kubelet keeps this many of the log's last bytes.
 _LOG_BYTES_MAX = 2048

@@ -51,6 +51,22 @@ def test_reports_why_migration_is_failing(pod: dict[str, Any], expected: str | N
     assert reported is None if expected is None else expected in (reported or "")
 
 
+@pytest.mark.parametrize(
+    ("reason", "code", "detail"),
+    [
+        ("OOMKilled", 137, "exit code 137"),
+        ("Error", 139, "exit code 139"),
+        ("Unknown", 255, "exit code 255"),
+        ("Error", 2, "last line"),
+        ("StartError", 128, "last line"),
+    ],
+)
+def test_log_of_a_killed_node_is_not_quoted(reason: str, code: int, detail: str) -> None:
+    ended = {"exitCode": code, "reason": reason, "message": "last line"}
+    pod = make_pod(name="node", lastState={"terminated": ended})
+    assert find_workload_problem({}, [pod]) == f"{reason}: {detail}"
+
+
 def test_ignores_migration_failures_from_before_database_was_ready() -> None:
     ready = {"type": "Ready", "status": "True", "lastTransitionTime": "2026-12-24T10:03:00Z"}
     database = make_pod(labels={"app.kubernetes.io/component": "postgres"}, conditions=(ready,))

@@ -32,7 +32,7 @@ def started() -> FakeApiServer:
 
 @pytest.fixture
 def cluster(started: FakeApiServer) -> FakeCluster:
-    """A network with a dump, whose nodes report no store ID, like those of earlier releases."""
+    """A network with a dump, whose nodes report no store ID."""
     made = FakeCluster()
     made.server.objects, made.server._numbers = deepcopy(started.objects), started._numbers
     return made

@@ -18,7 +18,7 @@ ODD = '{{ $labels.job }} <b>"東京" %s \\'
 #: The (network, node, member, name) of each series, and the name that alerts give to 0xA at `a`.
 NAMINGS = {
     "named": ([("eth", "a", "0xA", "Globex"), ("eth", "a", "0xB", "Acme")], "Globex"),
-    "older nodes": ([], None),
+    "no series": ([], None),
     "only others are named": ([("eth", "a", "0xB", "Acme")], None),
     "named in another network": ([("btc", "a", "0xA", "Globex")], None),
     "nodes disagree": ([("eth", "b", "0xA", "Hooli"), ("eth", "a", "0xA", "Globex")], "Globex"),

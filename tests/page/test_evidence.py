@@ -34,7 +34,8 @@ def make_evidence(round_: int) -> Evidence:
     cause = "1 of 2 required sources (gemini: unlisted: no data[0].last)"
     return Evidence(
         notice=NOTICE,
-        summary=f"No price: {MARKUP}",
+        summary="No price",
+        named_summary=f"No price: {MARKUP}",
         network_id="0x" + "0" * 64,
         member=0,
         members=4,
@@ -105,9 +106,3 @@ async def test_members_have_the_names_and_addresses_of_the_rounds_own_epoch(
     )
     await expect(members.get_by_title("0x" + "1" * 40)).to_be_visible()
     await expect_no_overflow(page)
-
-    # During an upgrade, a load balancer can pass the request to an older node.
-    del response["roster"], response["namedSummary"]
-    await page.locator("#round-older").press("Enter")
-    await expect(members).to_have_text(["0 (this node)", "1", "2", "3"])
-    await expect_text(page, "#evidence-summary", evidence.summary)

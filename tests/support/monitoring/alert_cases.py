@@ -51,7 +51,7 @@ _NINE_GIB: Final = {(CAPACITY, "a", ""): f"{9 * 2**30}+0x60"}
 _USED: Final = ("journal_used_bytes", "a", "")
 _JOURNAL: Final = {("journal_capacity_bytes", "a", ""): "900000000+0x70"}
 _LAG: Final = ("maintenance_lag_seconds", "a", 'task="compaction"')
-_OLD_NODE: Final = ("maintenance_blocked", "a", 'reason="old_node"')
+_OLD_SCHEMA: Final = ("maintenance_blocked", "a", 'reason="old_schema"')
 _TERMINATING: Final = ("operator_claim_terminating", "a", 'network="prices/eth"')
 _HISTORY_LOST: Final = ("operator_history_lost", "a", 'network="prices/eth"')
 _BACKUP_DUE: Final = ("operator_backup_overdue_timestamp_seconds", "a", 'network="prices/eth"')
@@ -300,10 +300,10 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         Case("the lag grows", {_LAG: "11000+60x70"}, at=65, fires=({"task": "compaction"},)),
         Case("a long backlog shrinks", {_LAG: "900000-600x70"}, at=65),
         Case("a day becomes due and is handled", {_LAG: "0 86400+0x20 0+0x50"}, at=65),
-        Case("blocked has its own alert", {_LAG: "11000+60x70", _OLD_NODE: "1+0x70"}, at=65),
+        Case("blocked has its own alert", {_LAG: "11000+60x70", _OLD_SCHEMA: "1+0x70"}, at=65),
         Case(
             "worse: blocked",
-            {_LAG: "11000+60x70", _OLD_NODE: "0x62 1x5"},
+            {_LAG: "11000+60x70", _OLD_SCHEMA: "0x62 1x5"},
             65,
             ({"task": "compaction"},),
         ),
@@ -328,13 +328,13 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         ),
     ),
     "GossipPriceMaintenanceBlocked": (
-        Case("an old node stays", {_OLD_NODE: "1+0x70"}, at=61, fires=({"reason": "old_node"},)),
-        Case("a rolling upgrade", {_OLD_NODE: "1+0x25 0+0x40"}, at=61),
+        Case("nobody migrates", {_OLD_SCHEMA: "1+0x70"}, at=61, fires=({"reason": "old_schema"},)),
+        Case("a late migration", {_OLD_SCHEMA: "1+0x25 0+0x40"}, at=61),
         Case(
             "worse: the database goes down",
-            {_OLD_NODE: "1x61 0x3", _STORE_UP: "1x61 0x3"},
+            {_OLD_SCHEMA: "1x61 0x3", _STORE_UP: "1x61 0x3"},
             64,
-            ({"reason": "old_node"},),
+            ({"reason": "old_schema"},),
         ),
     ),
     "GossipPriceQuorumLost": (

@@ -194,7 +194,7 @@ def test_shows_names_as_text_and_keeps_them_out_of_the_json_reasons(node, capsys
         pytest.param(1000, -500, None, "waiting", id="the first epoch is pending"),
         pytest.param(1000, 10, START - 15, "waiting", id="a new pair"),
         pytest.param(1, 40, START, "degraded", id="a restart does not hide an unpriced pair"),
-        pytest.param(None, 10, None, "degraded", id="an older node"),
+        pytest.param(None, 10, None, "degraded", id="unknown uptime"),
     ],
 )
 def test_first_price_that_is_not_due_is_waited_for(

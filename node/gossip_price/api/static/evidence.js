@@ -57,8 +57,7 @@ export function drawEvidence(state) {
   newer.dataset.round = startMs + intervalMs > now ? "" : formatRound(startMs + intervalMs);
   newer.ariaDisabled = String(newer.dataset.round === "");
   setText(find("evidence-title"), `${pair} at ${formatTime(startMs, now)} UTC`);
-  const summary = evidence?.namedSummary ?? evidence?.summary;
-  setText(find("evidence-summary"), summary ?? (problem ? "" : "Loading…"));
+  setText(find("evidence-summary"), evidence?.namedSummary ?? (problem ? "" : "Loading…"));
   setText(find("evidence-problem"), problem);
   drawIfChanged(find("evidence-body"), evidence, () => (evidence ? drawBody(evidence) : []));
 }

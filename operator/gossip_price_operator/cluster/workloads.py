@@ -28,7 +28,7 @@ _HARMLESS_RESTARTS: Final = 2
 #: How a node rejects a variable, or a field or preset in its value. Long lists of known names
 #: follow, so the start of the line may be missing from the part of the log that the kubelet keeps.
 _UNKNOWN_SETTING: Final = re.compile(
-    r"(?:^|[:;] )(\S+)(?:: unknown setting|: unknown field| is not a preset);", re.MULTILINE
+    r"(?:^(?=GP_)|[:;] )(\S+)(?:: unknown setting|: unknown field| is not a preset);", re.MULTILINE
 )
 #: Every error of a migration names the command, or the package in a traceback.
 _MIGRATION_OUTPUT: Final = re.compile(r"gossip-price[ :]|\bgossip_price/")
@@ -229,7 +229,7 @@ def _describe_exit(container: str | None, ended: Mapping[str, Any]) -> str:
     if container in (names.POSTGRES, names.PARAMETERS_CHECK) and reason != "StartError":
         detail = find_crash_cause(log)
     elif unknown := find_unknown_setting(log):
-        detail = f"the image does not support {unknown}; use a newer image, or remove that setting"
+        detail = f"the image does not support {unknown}; use a newer image, or change that setting"
     elif has_migration_log and not _MIGRATION_OUTPUT.search(log):
         prefix = f"{FOREIGN_IMAGE}: "
         detail = prefix + _keep_end(log, room - len(prefix))

@@ -10,11 +10,11 @@ from compat.source_tree import LAST_RELEASE, extract_release
 from e2e import images, port_forward
 from e2e.cluster import open_cluster
 from e2e.external_verifier import verify_database
-from e2e.network import make_network, open_network
+from e2e.network import INTERVAL_S, make_network, open_network
 from e2e.price_feed import make_feed, make_source
 from e2e.programs import run
 from e2e.release import CHART, NAME, NAMESPACE
-from e2e.rounds import check_no_round_lost, get_round
+from e2e.rounds import check_no_round_lost, find_missing, get_round
 from e2e.suite_name import NAME as SUITE
 from e2e.waiting import eventually
 from support.kube.upgrade_wait import read_rollback
@@ -115,7 +115,10 @@ def test_upgrade_and_the_documented_rollback_lose_no_round(cluster, old_chart, n
     assert list_tags(network) == [LAST_RELEASE] * 4
     network.database.wait_for_price(after=int(time.time()))
 
-    check_no_round_lost(network, "upgraded from the last release and rolled back", first)
+    last = get_round()
+    check_no_round_lost(network, "upgraded from the last release and rolled back", first, last)
+    print(f"of {(last - first) // INTERVAL_S + 1} rounds, these had a split vote:", end=" ")
+    print(find_missing(network.database.read(), first, last))
     assert network.read_identities() == identities
     assert network.get_document() == document
     assert verify_database(network.database, document, tmp_path)["proven"]

@@ -52,7 +52,7 @@ def wait_for_price(user, port, pair, output):
     while True:
         code, text = user.attempt(command)
         if code == 0:
-            return Decimal(json.loads(text)["price"])
+            return Decimal(json.loads(text)["prices"][0]["price"])
         assert time.monotonic() < end_s, f"{text}\n{output.read_text()}"
         time.sleep(0.5)
 

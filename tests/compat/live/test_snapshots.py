@@ -25,7 +25,7 @@ EDITS = (
     ("r0001_prices.py", "prove themselves", "are signed", "revision r0001_prices.py"),
     ("gossip_price/verifier.py", 'str = b""', "str", "verify ! requires epochs"),
     ("static/verify.js", "function verifyPrice", "function check", "js verifyPrice"),
-    ("contracts.json", '"latestRoundData"', '"last"', "abi PriceFeed function latestRoundData"),
+    ("evm/contracts.json", '"latestRoundData"', '"last"', "abi PriceFeed function latestRoundData"),
 )
 
 

@@ -686,7 +686,7 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             "hours old",
             {
                 ("push_price_age_seconds", "a", 'pair="ETH-USD"'): "9000+60x10",
-                ("push_price_age_max_seconds", "a", ""): "8400+0x10",
+                ("push_pair_age_max_seconds", "a", PAIR): "8400+0x10",
             },
             10,
             ({"pair": "ETH-USD"},),
@@ -695,7 +695,7 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             "worse: restarted without a chain",
             {
                 ("push_price_age_seconds", "a", PAIR): "9000+60x10 stale",
-                ("push_price_age_max_seconds", "a", ""): "8400x15",
+                ("push_pair_age_max_seconds", "a", PAIR): "8400x15",
                 _NO_RPC: "0x10 1x4",
             },
             14,
@@ -708,7 +708,6 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
                 ("push_pair_age_max_seconds", "a", 'pair="ETH-USD"'): "8400x10",
                 ("push_price_age_seconds", "a", 'pair="USDC-USD"'): "9000+60x10",
                 ("push_pair_age_max_seconds", "a", 'pair="USDC-USD"'): "174000x10",
-                ("push_price_age_max_seconds", "a", ""): "174000x10",
             },
             10,
             ({"pair": "ETH-USD"},),
@@ -717,7 +716,7 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             "within the maximum age",
             {
                 ("push_price_age_seconds", "a", 'pair="ETH-USD"'): "3600+60x10",
-                ("push_price_age_max_seconds", "a", ""): "8400+0x10",
+                ("push_pair_age_max_seconds", "a", PAIR): "8400+0x10",
             },
             10,
         ),

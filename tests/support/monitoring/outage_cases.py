@@ -49,6 +49,7 @@ class Outage:
         proven = self.find_newest(minute, "feed")
         if target == PUSHER:
             yield "push_price_age_max_seconds", "", 240
+            yield "push_pair_age_max_seconds", 'pair="ETH-USD"', 240
             pushed = self.find_newest(minute, "feed", "chain")
             yield "push_price_age_seconds", 'pair="ETH-USD"', 60 * (minute - pushed)
             has_chain = not self.has("chain", minute)

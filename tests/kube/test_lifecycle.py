@@ -188,7 +188,7 @@ async def test_member_problem_sets_degraded_condition(
     await wait_ready(cluster, api)
     address = kubelet.nodes["eth-node-1"].identity.address
     assert address is not None
-    kubelet.degraded = [{"member": address, "problem": "has a clock that is off", "detail": ""}]
+    kubelet.degraded = [{"member": address, "problem": "has a skewed clock", "detail": ""}]
     reported = await wait_condition(api, "Degraded", "True", "MembersDegraded")
     assert reported["message"] == "node 1 has a skewed clock"
     await wait_condition(api, "Ready", "True", "Degraded")

@@ -111,8 +111,11 @@ def _run(tree: SourceTree, *arguments: str | Path) -> tuple[float, str]:
 def _read_journal_pages(rig: Rig, tree: SourceTree, count: int) -> tuple[float, float]:
     """Return the CPU milliseconds for the first page, and for each of other pairs after it."""
     history = rig.history.copy(Path(tempfile.mkdtemp(dir=rig.directory)) / "network")
-    write_journal(history, 1, history.sign(history.list_rounds(_PAGE)))
-    paths = [f"/api/v1/prices?limit={_PAGE}&pair={pair}" for pair in rig.pairs[: count + 1]]
+    rounds = history.list_rounds(_PAGE + 1)  # with one more, the node knows of a next page
+    write_journal(history, 1, history.sign(rounds))
+    # Without `to`, the node would need a database for the rounds since the journal's last.
+    query = f"limit={_PAGE}&to={format_s(rounds[-1] + 1)}"
+    paths = [f"/api/v1/prices?{query}&pair={pair}" for pair in rig.pairs[: count + 1]]
     with closing(Nodes(history, PYTHONPATH=tree.environment()["PYTHONPATH"])) as nodes:
         nodes.start(1)
         time.sleep(_START_S)

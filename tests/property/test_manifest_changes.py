@@ -1,7 +1,7 @@
 """A member on a host keeps a pair's rules through any order of edits, epochs and restarts.
 
 The manifests, their watch, the switch and the pricing rules are real. Only the exchange is
-imitated. It lists a namesake of each token, which a member signs if it lacks the token's rules.
+imitated. It lists a namesake of each token, which a member would sign without the token's rules.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ class Host:
         self.watch = ManifestWatch(manifest, self.given)
         self.watch.start(self.chain, self.now_s)
         source = self.make_source(manifest.load_settings(self.given), self.chain)
-        self.switches.append(SourceSwitch(source, lambda: self.now_s))
+        self.switches.append(SourceSwitch(source, lambda: self.now_s, self.watch.list_allowed()))
         #: The current and pending pairs that a manifest has listed during this run.
         self.protected = set()
 
@@ -133,8 +133,10 @@ class Host:
         for seen in await switch.observe(self.chain.get_current(self.now_s).pairs, 30, 30, 100):
             if seen.pair in self.protected:
                 assert seen.price == TOKENS[seen.pair] * self.market * 10**18, seen
-            elif self.is_valid and seen.pair != "CAPPED-USD":
-                assert seen.price, "a pair without an entry is still observed"
+            elif seen.pair == ETH:
+                assert seen.price == QUOTES[ETH] * self.market * 10**18, seen
+            else:
+                assert seen.price in (0, TOKENS[seen.pair] * self.market * 10**18), seen
 
     def check_status(self):
         if self.is_valid:
@@ -150,7 +152,7 @@ async def test_pair_keeps_its_rules_and_the_status_names_what_is_missing(
     monkeypatch.setattr(observer, "make_tls", lambda _: False)  # loading the CAs is slow
     rng = random.Random(seed)  # noqa: S311  # seeded
     host = Host(tmp_path, rng)
-    actions = {host.edit: 6, host.adopt: 4, host.wait: 8, host.damage: 1, host.restart: 1}
+    actions = {host.edit: 6, host.adopt: 4, host.wait: 8, host.damage: 1, host.restart: 2}
     try:
         for act in rng.choices(list(actions), list(actions.values()), k=40):
             await host.check_prices()

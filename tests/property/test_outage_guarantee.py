@@ -80,11 +80,12 @@ def test_component_needs_the_same_number_of_sources_in_every_outage():
             {contracts.get(name, name) for name in [*listing, *contracts] if name not in down}
             for down in faults
         ]
-        has_few = len(listing) == 1 or len(live[0]) < min_sources
+        needed = max(min_sources, min(2, len(live[0])))
+        has_few = len(listing) == 1 or len(live[0]) < needed
         expected = []
         for sources, down in zip(live, faults, strict=True):
             excused = sum(has_few and down.get(name) in NO_MARKET for name in listing)
-            expected.append(len(sources) >= min(min_sources, len(live[0]) - excused))
+            expected.append(len(sources) >= min(needed, len(live[0]) - excused))
         assert observe(listing, contracts, faults, min_sources=min_sources) == expected, seed
         outcomes.update(expected[1:])
     assert min(outcomes[True], outcomes[False]) > SEEDS

@@ -24,17 +24,16 @@ def check_round(api, seen):
         if market == f"{base}-{quote}":
             yield "right"
         else:
-            # Only the user knows the API's currency, but pairs in several get a warning.
-            currencies = {one.partition("-")[2] for one in read}
-            assert len(currencies) == 1 or any("no currency" in one for one in seen["warnings"])
+            # Only the user knows the API's currency, but it never serves several.
+            assert len({one.partition("-")[2] for one in read}) == 1
             yield "other currency"
     for pair, error in seen["errors"].items():
         assert error
         if "entries with different prices" in error:
             assert name_market(pair).startswith(f"{seen['doubled']}-")
             yield "namesake"
-        elif "its path selects" in error:
-            assert any("same place" in one and pair in one for one in seen["warnings"])
+        elif "same place" in error or "names no currency" in error:
+            assert any(error in one and pair in one for one in seen["warnings"])
             yield "collision"
 
 

@@ -207,6 +207,13 @@ class World:
         is_limited = limits.keys() & {"minPrice", "maxPrice", "dropOutliers"}
         return ends and ends[1] < 2 * ends[0] and right >= max(3, needed) and not is_limited
 
+    def has_lone_quote(self, pair):
+        """Return whether one quote is left of several sources, and no minimum allows that."""
+        if pair == CROSS or "minSources" in self.limits[pair]:
+            return False
+        is_down = any(one.source not in self.answered for one in self.list_listing(pair))
+        return is_down and len(self.list_usable(pair)) == 1
+
     def find_uncertainty(self, pair):
         """Return the extremes that the quartiles of the pair and of its factors allow."""
         if pair == CROSS:
@@ -247,6 +254,9 @@ def check(world, pair):
     if world.must_have_price(RATE):
         assert "no_rate" not in {one.reason for one in world.answers.values()}
         yield "availability of the rate"
+    if world.has_lone_quote(pair):
+        assert not price
+        yield "lone quote"
     if not price:
         assert band == [0, 0]
         return
@@ -272,5 +282,5 @@ def test_safety_availability_and_band():
             except AssertionError as error:
                 error.add_note(f"seed {seed}, {pair}: {vars(world)}")
                 raise
-    assert len(applied) == 6
+    assert len(applied) == 7
     assert min(applied.values()) > SEEDS / 10, applied

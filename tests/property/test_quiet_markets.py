@@ -1,4 +1,4 @@
-"""Quotes and contract rates survive markets that rarely trade or are delisted.
+"""Quotes and contracts' prices survive markets that rarely trade or are delisted.
 
 Each seed draws markets with anything from a trade a second to four a day, which members read
 through the presets. QUIET_SEEDS=N runs more seeds.
@@ -23,6 +23,7 @@ SEEDS = range(int(os.environ.get("QUIET_SEEDS", "6")))
 COINBASE = "coinbase-exchange"
 BUSY = ("bitstamp", "cryptocom", "bitfinex")
 END_S = 720
+POOL = make_chain_source("rpc", [make_market(0, "VAULT-ETH", function="price_oracle()")])
 
 
 def draw_markets(rng, gaps_s):
@@ -66,7 +67,7 @@ def test_listed_markets_have_quotes_within_the_rate_limit(seed):
 
 @pytest.mark.parametrize("may_stream", [True, False])
 @pytest.mark.parametrize("seed", SEEDS)
-def test_thin_market_stops_a_contracts_rate_only_in_an_outage(seed, may_stream):
+def test_thin_market_stops_a_contracts_price_only_in_an_outage(seed, may_stream):
     rng = random.Random(seed)  # noqa: S311  # seeded
     coins = ["ETH", *(f"C{number}" for number in range(rng.randint(5, 60)))]
     gaps_s = {coin: draw_gap_s(rng) for coin in coins} | {"ETH": 1}
@@ -86,7 +87,7 @@ def test_thin_market_stops_a_contracts_rate_only_in_an_outage(seed, may_stream):
     world.providers["rpc"] = Provider()
     fault = rng.choice([*ERRORS, "hanging"])
     world.fault = lambda name, time_s: fault if name == COINBASE and time_s > 490 else None
-    sources = [COINBASE, *BUSY, make_chain_source("rpc", [make_market(0, "VAULT-ETH")])]
+    sources = [COINBASE, *BUSY, POOL]
     derived = {"VAULT-USD": ["VAULT-ETH", "ETH-USD"]}
     options = {"min_sources": 3, "derived": derived, "may_stream": may_stream}
     member = Member(sources, options=options)
@@ -111,7 +112,7 @@ def test_skipped_request_hides_neither_a_depeg_nor_an_outage(trouble):
     world = World(list_tickers, 15)
     world.providers["rpc"] = Provider()
     world.fault = lambda name, time_s: trouble if name == COINBASE and time_s > 230 else None
-    sources = [COINBASE, *BUSY, make_chain_source("rpc", [make_market(0, "VAULT-ETH")])]
+    sources = [COINBASE, *BUSY, POOL]
     derived = {"VAULT-USD": ["VAULT-ETH", "ETH-USD"]}
     member = Member(sources, options={"min_sources": 3, "derived": derived, "may_stream": False})
     world.run([member], ["VAULT-USD", *(f"{coin}-USD" for coin in coins)], 400)

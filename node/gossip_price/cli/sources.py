@@ -152,7 +152,7 @@ def run(options: argparse.Namespace) -> int:
     warnings = _list_warnings(query, results, late_pairs)
     comparisons = None
     if options.cross_check:
-        comparisons = _cross_check(query, prices, results.responses)
+        comparisons = _cross_check(query, prices, results)
 
     if options.json:
         print(format_json(results.described, bands, warnings, comparisons))
@@ -286,12 +286,18 @@ def _find_late_pairs(query: _Query, results: _Results) -> list[str]:
 
 
 def _list_priced(query: _Query, by_source: ResultsBySource) -> list[str]:
-    """Return the pairs that a node would price from these results, without the added presets."""
+    """Return the pairs that a node would price from these results."""
+    outcome = _combine_configured(query, by_source)
+    return [pair for pair in outcome.plan.pairs if outcome.has_price(pair)]
+
+
+def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combination:
+    """Combine the results as a node would, without the added presets."""
     configured = query.configured
     bounds = query.default_bounds if configured.price_bounds is None else configured.price_bounds
     sources = assign_pairs(configured.sources, bounds)
     plan = Plan(query.pairs, sources, resolve_derived(configured.derived, sources))
-    outcome = Combination(
+    return Combination(
         plan,
         {source.name: by_source[source.name] for source in sources},
         configured.min_sources,
@@ -299,7 +305,6 @@ def _list_priced(query: _Query, by_source: ResultsBySource) -> list[str]:
         is_weighted=configured.weights is Weights.VOLUME,
         has_quoted=lambda _name, _pair: False,
     )
-    return [pair for pair in plan.pairs if outcome.has_price(pair)]
 
 
 def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) -> list[str]:
@@ -314,7 +319,6 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
         min_sources=configured.min_sources,
         bounds=bounds,
         unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
-        quoted={(one.source, one.pair) for one in responses if one.price},
     )
     ambiguous, dependent, fragile = review(query.pairs)
     if query.others:
@@ -325,6 +329,13 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
             for one in together
         ]
     warnings = ambiguous + dependent + fragile
+    warnings += (
+        f"{source.name} has no timestamp, book or volume, so it stops counting once its prices have"
+        " not changed for an hour; set `timePath`, or `staleAfter` to its longest quiet period, or"
+        " `staleAfter: never` for a fixed peg"
+        for source in configured.sources
+        if source.is_undated and source.stale_after_s is None
+    )
     warnings += (misfit.message for misfit in results.misfits.values())
     if late_pairs:
         warnings.append(
@@ -336,7 +347,7 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
 
 
 def _cross_check(
-    query: _Query, prices: Sequence[SourcePrice], responses: Sequence[SourceAnswer]
+    query: _Query, prices: Sequence[SourcePrice], results: _Results
 ) -> list[Comparison]:
     """Compare the configured sources with the presets that were added to them."""
     configured = query.configured
@@ -344,14 +355,14 @@ def _cross_check(
     pairs = [one.pair for one in prices]
     derived = resolve_derived(extended.derived, extended.sources)
     names = [source.name for source in configured.sources]
+    outcome = _combine_configured(query, results.by_source)
     comparisons = []
     for pair in list_requested_pairs(pairs, (), derived):
-        on_chain = any(one.find_chain_market(pair) for one in configured.sources)
-        needed = 1 if on_chain and pair not in pairs else configured.min_sources
         own = (configured.price_bounds or {}).get(pair, UNBOUNDED)
-        comparisons.append(
-            compare(pair, responses, own.sources or names, own.min_sources or needed)
-        )
+        needed = own.min_sources or 1
+        if pair in outcome.plan.required and pair not in outcome.plan.contract_components:
+            needed = outcome.count_needed(pair)
+        comparisons.append(compare(pair, results.responses, own.sources or names, needed))
     direct: Sequence[SourceAnswer] = ()
     if computed := [pair for pair in pairs if pair in derived]:
         # A pair's own sources may be custom ones, which this query lacks.

@@ -68,9 +68,9 @@ def format_tables(
                 low, high, confidence = bands[pair]
                 share = confidence / aggregate.price
                 lines[-1] += f"  band {_shorten(low)} to {_shorten(high)}, confidence {share:.2%}"
-        elif any(one.pair == pair for one in responses):
+        elif _is_explained([one for one in responses if one.pair == pair]):
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
-        else:  # a derived pair has no rows that explain it
+        else:
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
         rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
         lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
@@ -85,6 +85,11 @@ def format_comparison(one: Comparison) -> str:
         verdict = f"{one.compared - len(one.far)} sources agree"
         verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
     return f"cross-check {one.pair}: {verdict}"
+
+
+def _is_explained(responses: Sequence[SourceAnswer]) -> bool:
+    """Return whether a pair's rows show why it has no price. A derived pair has none."""
+    return bool(responses) and all(one.reason for one in responses)
 
 
 def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:

@@ -53,13 +53,13 @@ class BoundsSpec(Part):
     sources: _SourceNames | None = Field(
         default=None,
         description="Names of the sources in `price.sources` that are asked for this pair. Defaults"
-        " to all, except a source that another pair names and that cannot tell the pairs apart. The"
-        " list must have at least `minSources` names.",
+        " to all that can tell this pair from others, or for a contract's rate to those that read"
+        " it. The list must have at least `minSources` names.",
     )
     min_sources: SourceCount | None = Field(
         default=None,
         description="Number of sources that must give a usable price for this pair. Defaults to"
-        " `price.minSources`.",
+        " `price.minSources`. Unlike there, 1 lets a single source set the price.",
     )
     min_volume: Number | None = Field(
         default=None,

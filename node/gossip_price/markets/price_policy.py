@@ -6,6 +6,8 @@ from decimal import Decimal
 from enum import Enum
 from typing import Final, NamedTuple
 
+#: By default, a price or conversion rate with several sources needs quotes from this many.
+AGREEING: Final = 2
 #: The smallest number of sources in which the others outvote a wrong quote.
 OUTVOTING: Final = 3
 #: A fixed limit is used instead of standard deviations, because one bad quote among three inflates

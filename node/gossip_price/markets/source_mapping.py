@@ -32,6 +32,7 @@ from gossip_price.markets.presets import PRESETS, customise_preset
 from gossip_price.markets.source_syntax import URL_LENGTH_MAX, Credential, correct_path
 from gossip_price.markets.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
 from gossip_price.parsing.fields import (
+    NEVER_S,
     SOURCES_MAX,
     Listed,
     Name,
@@ -39,6 +40,7 @@ from gossip_price.parsing.fields import (
     Pair,
     Part,
     SourceAge,
+    StaleAge,
     Text,
     as_tuple,
 )
@@ -292,11 +294,11 @@ class SourceSpec(Part):
         description="How often to query the source, at most `maxAge`. Its prices are reused in"
         " between. By default, it is queried in every round.",
     )
-    stale_after: SourceAge | None = Field(
+    stale_after: StaleAge | None = Field(
         default=None,
         description="Rejects a response in which no market's price has changed for this long."
-        " Defaults to `15m` for `coinbase` and `gemini`, which list many markets in one response,"
-        " and is otherwise off.",
+        " Defaults to `1h` for a custom source without a timestamp, book or volume, and to `15m`"
+        " for `coinbase` and `gemini`. Otherwise it is off. Write `never` for a fixed peg.",
     )
     stream: StreamSpec | None = Field(
         default=None,
@@ -444,7 +446,7 @@ def _format_common(source: Source) -> dict[str, Any]:
     optional = {
         "maxAge": source.max_age_s,
         "pollInterval": source.poll_interval_s,
-        "staleAfter": source.stale_after_s,
+        "staleAfter": "never" if source.stale_after_s == NEVER_S else source.stale_after_s,
         "scale": source.scale and f"{source.scale:f}",
         "inverted": source.inverted,
     }

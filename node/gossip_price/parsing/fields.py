@@ -41,6 +41,8 @@ from gossip_price.parsing.problems import make_hidden_error
 SOURCES_MAX: Final = 32
 #: The longest duration among a source's settings, enough for a value that is published monthly.
 SOURCE_AGE_MAX_S: Final = 45 * DAY_S
+#: The value of `staleAfter: never`, which no process lives to reach.
+NEVER_S: Final = 2**63
 
 _NUMBER_LENGTH_MAX: Final = 40
 _EXPONENT_MAX: Final = 20
@@ -81,6 +83,15 @@ def _parse_source_age(value: object) -> int:
         if 1 <= (seconds := parse_duration(value)) <= SOURCE_AGE_MAX_S:
             return seconds
     raise ValueError(f"a duration from 1s to {SOURCE_AGE_MAX_S // DAY_S}d, such as 90s, 2h or 4d")
+
+
+def _parse_stale_age(value: object) -> int:
+    if value == "never":
+        return NEVER_S
+    try:
+        return _parse_source_age(value)
+    except ValueError as error:
+        raise ValueError(f"{error}, or never") from None
 
 
 def check_pair_name(name: object) -> str:
@@ -139,6 +150,17 @@ SourceAge = Annotated[
     int,
     BeforeValidator(_parse_source_age),
     WithJsonSchema({**_DURATION, "maximum": SOURCE_AGE_MAX_S}),
+]
+StaleAge = Annotated[
+    int,
+    BeforeValidator(_parse_stale_age),
+    WithJsonSchema(
+        {
+            **_DURATION,
+            "maximum": SOURCE_AGE_MAX_S,
+            "pattern": f"^([0-9]{{1,9}}|{COMPACT_PATTERN}|never)$",
+        }
+    ),
 ]
 Number = Annotated[
     Decimal,

@@ -29,6 +29,7 @@ from gossip_price.pricing.quotes import (
     SourceError,
     check_range,
     get_live_quote,
+    is_unlisted,
     to_units,
 )
 from gossip_price.proofs.types import SourcePrice
@@ -305,7 +306,9 @@ def _explain(
     }
     reasons = {error.reason for error in failures.values()}
     reason = reasons.pop() if len(reasons) == 1 else "too_few_sources"
-    details = "; ".join(f"{name}: {error}" for name, error in sorted(failures.items()))
+    # A status shows only the start of a long explanation.
+    names = sorted(failures, key=lambda name: (is_unlisted(failures[name]), name))
+    details = "; ".join(f"{name}: {failures[name]}" for name in names)
     detail = f"{len(counted)} of {needed} required sources" + (f" ({details})" if details else "")
     return _fail(pair, reason, detail, results, spread_bp)
 

@@ -25,6 +25,8 @@ _BOOK_RATIO_MAX: Final = 2
 _TICK_MAX: Final = Decimal("0.01")
 #: A price this close to 1 is taken for a stablecoin's, which can stay unchanged for a day.
 _PEG_TOLERANCE: Final = Decimal("0.005")
+#: The name of the table that a stream's prices form.
+STREAM: Final = "stream"
 
 _T = TypeVar("_T")
 
@@ -103,6 +105,7 @@ class Freshness:
         #: When each pair's ticker changed, and each table, under the first pair of its request.
         self._tickers = _LastChanges(shows_trading)
         self._table_prices = _LastChanges[int](ne)
+        self._is_custom = source.is_custom
         self._is_dated_by_book = source.is_dated_by_book
         self._books: dict[str, _Book] = {}
         self._started_ms = 0
@@ -110,7 +113,7 @@ class Freshness:
     def keep(self, pairs: Collection[str]) -> None:
         """Forget all other pairs."""
         self._tickers.keep(pairs)
-        self._table_prices.keep(pairs)
+        self._table_prices.keep([*pairs, STREAM])
 
     def start_query(self, mono_ms: int) -> None:
         """Forget the books from before an outage, because a change from them may be as old."""
@@ -181,6 +184,8 @@ class Freshness:
         if age_ms <= limit_s * 1_000:
             return {}
         detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
+        if self._is_custom:
+            detail += "; if that is normal, raise staleAfter, or set `staleAfter: never` for a peg"
         return {
             pair: SourceError("stale", detail, quote=quote)
             for pair, result in results.items()

@@ -77,9 +77,9 @@ class StatusBoard:
 
     The callbacks run on every request. `get_seen` returns the latest results of the price sources,
     `get_queried_s` when that query started, `get_source_errors` the errors of the sources that
-    failed for all pairs, `find_degraded` the members' problems, `find_own_problems` those that only
-    this node can see, and `get_disagreement` the pairs on which members disagree. `wall_s` is the
-    clock.
+    failed for all pairs, `get_rejected` a rejected quote of each source, `find_degraded` the
+    members' problems, `find_own_problems` those that only this node can see, and `get_disagreement`
+    the pairs on which members disagree. `wall_s` is the clock.
     """
 
     def __init__(
@@ -93,6 +93,7 @@ class StatusBoard:
         settled: Iterable[FoundPrice] = (),
         get_seen: Callable[[], Collection[SourcePrice]] = tuple,
         get_source_errors: Callable[[], Mapping[str, str]] = dict,
+        get_rejected: Callable[[], Mapping[str, str]] = dict,
         get_queried_s: Callable[[], int | None] = lambda: None,
         find_degraded: Callable[[], Iterable[StatusDegraded]] = tuple,
         get_disagreement: Callable[[], Disagreement | None] = lambda: None,
@@ -110,6 +111,7 @@ class StatusBoard:
         self._wall_s = wall_s
         self._get_seen = get_seen
         self._get_source_errors = get_source_errors
+        self._get_rejected = get_rejected
         self._get_queried_s = get_queried_s
         self._find_degraded = find_degraded
         self._get_disagreement = get_disagreement
@@ -289,6 +291,9 @@ class StatusBoard:
             available=self._me.address is not None,
             failing={
                 name: error[:PROBLEM_CHARS_MAX] for name, error in self._get_source_errors().items()
+            },
+            rejected={
+                name: error[:PROBLEM_CHARS_MAX] for name, error in self._get_rejected().items()
             },
         )
 

@@ -136,6 +136,7 @@ class NodeSite:
             newest,
             get_seen=get_seen,
             get_source_errors=lambda: get_sources()[0].get_errors() if get_sources else {},
+            get_rejected=lambda: get_sources()[0].describe_rejected() if get_sources else {},
             get_queried_s=lambda: get_sources()[0].queried_s if get_sources else None,
             find_degraded=network.find_degraded,
             get_disagreement=live.get_disagreement,

@@ -169,7 +169,8 @@ class PricePart(Part):
     min_sources: SourceCount = Field(
         default=1,
         description="Number of sources that must give a usable price before a node reports its own"
-        " price for a pair.",
+        " price for a pair. 1 counts as unset: a pair then needs two agreeing quotes, unless it has"
+        " only one source.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,
@@ -481,7 +482,12 @@ class NetworkSpec(Part):
     @property
     def names_pairs(self) -> bool:
         """Whether `listed_pairs` applies. With `documentRef`, an omitted `pairs` has no default."""
-        return self.document_ref is None or "pair_entries" in self.model_fields_set
+        return self.document_ref is None or self.has_written_pairs
+
+    @property
+    def has_written_pairs(self) -> bool:
+        """Whether the manifest has `pairs`, instead of leaving it to its default."""
+        return "pair_entries" in self.model_fields_set
 
     @property
     def banded_pairs(self) -> tuple[str, ...]:

@@ -37,12 +37,12 @@ _FUNCTIONS = {
 }
 
 
-def make_market(number, pair, *, is_pool=False):
+def make_market(number, pair, *, is_pool=False, function="getRate()"):
     address = f"0x{100 + number:040}"
     if is_pool:
         tokens = {"base": f"0x{1:040}", "quote": f"0x{2:040}"}
-        return {"pair": pair, "uniswapV3": {"pool": address, **tokens}}
-    return {"pair": pair, "call": {"address": address, "function": "getRate()", "decimals": 18}}
+        return {"pair": pair, "uniswapV3": {"pool": address, **tokens, "minLiquidity": "50"}}
+    return {"pair": pair, "call": {"address": address, "function": function, "decimals": 18}}
 
 
 def make_chain_source(name, markets):

@@ -17,6 +17,7 @@ from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.exchanges import Exchanges
+from support.sources.price_observer import NOW_S
 from support.sources.rpc_provider import make_chain_source, make_market
 
 PRICED = make_response('{"ETH-USD": 3000.5, "BTC-USD": 60000, "ETH-BTC": 0.05}')
@@ -33,7 +34,12 @@ class Servers:
     def name(self, **responses: bytes) -> None:
         """Serve each response and list it as a source in GP_SOURCES."""
         sources = [
-            {"name": name, "url": self._canned.serve(f"/{name}", response), "path": ["{pair}"]}
+            {
+                "name": name,
+                "url": self._canned.serve(f"/{name}", response),
+                "path": ["{pair}"],
+                "staleAfter": "1h",
+            }
             for name, response in responses.items()
         ]
         self._monkeypatch.setenv("GP_SOURCES", json.dumps(sources))
@@ -171,9 +177,8 @@ def test_band_is_shown_with_its_pair(servers, tmp_path, capsys, monkeypatch, nam
     file.write_text(json.dumps(make_resource({"pairs": pairs, "price": price})))
     assert run(["sources", "-f", str(file), *named]) == 0
     output, errors = capsys.readouterr()
-    first, _, *rows, warning = output.splitlines()
+    first, _, *rows = output.splitlines()
     assert not errors
-    assert warning.startswith("warning: ETH-USD: minSources is 1 of 3 sources")
     assert first == "ETH-USD  3000.5  from 3 sources  band 2997.4995 to 3015.5, confidence 0.50%"
     assert [row.split()[1] for row in rows] == 3 * ["ETH-USD"]
     assert run(["sources", "-f", str(file), "--json", *named]) == 0
@@ -183,7 +188,7 @@ def test_band_is_shown_with_its_pair(servers, tmp_path, capsys, monkeypatch, nam
 
 
 def test_band_that_lost_sources_follows_the_manifests_max_deviation(servers, tmp_path, capsys):
-    servers.name(a=PRICED, b=BLOCKED, c=BLOCKED)
+    servers.name(a=PRICED, b=PRICED, c=BLOCKED)
     price = {"sources": json.loads(os.environ["GP_SOURCES"]), "maxDeviation": "1.5%"}
     spec = {"pairs": [{"name": "ETH-USD", "band": True}], "price": price}
     (file := tmp_path / "network.yaml").write_text(json.dumps(make_resource(spec)))
@@ -206,12 +211,42 @@ def test_warns_of_a_rate_limit_and_a_high_max_deviation(monkeypatch, tmp_path, c
     assert deviation.startswith("maxDeviation is 21%")
 
 
-def test_first_run_warns_about_a_thin_market_beside_a_contracts_rate(monkeypatch, tmp_path, capsys):
-    ticker = {"price": "1", "bid": "1", "ask": "1", "volume": "2", "time": "2020-01-01T00:00:00Z"}
-    Exchanges(monkeypatch).reply = lambda url: (401, "") if url.host == "rpc" else ticker
-    sources = ["coinbase-exchange", make_chain_source("rpc", [make_market(0, "CBETH-ETH")])]
-    run(["sources", "--pairs", "CBETH-ETH", "-f", write_manifest(tmp_path, sources=sources)])
-    assert "add `exclude: [CBETH-ETH]`" in capsys.readouterr().out
+def test_pair_that_lacks_a_second_quote_is_shown_with_the_correction(servers, capsys):
+    servers.name(a=PRICED, b=BLOCKED)
+    assert run(["sources"]) == 1
+    first = capsys.readouterr().out.splitlines()[0]
+    assert first.startswith("ETH-USD  NO PRICE: http_4xx: 1 of 2 required sources")
+    assert first.endswith("set `sources: [a]` on the pair or `exclude: [ETH-USD]` on the others")
+
+
+@pytest.mark.parametrize(
+    ("fields", "is_named"),
+    [({}, True), ({"staleAfter": "45d"}, False), ({"volumePath": ["p"]}, False)],
+)
+def test_undated_source_is_named(monkeypatch, tmp_path, capsys, fields, is_named):
+    Exchanges(monkeypatch).reply = lambda _url: {"p": 1}
+    source = {"name": "peg", "url": "https://peg/", "path": ["p"], **fields}
+    assert run(["sources", "-f", write_manifest(tmp_path, sources=[source])]) == 0
+    assert ("warning: peg has no timestamp" in capsys.readouterr().out) is is_named
+
+
+@pytest.mark.parametrize("is_rate", [False, True])
+def test_presets_of_a_cross_check_take_no_quote_from_a_node(monkeypatch, tmp_path, capsys, is_rate):
+    exchanges = Exchanges(monkeypatch)
+    monkeypatch.setattr("gossip_price.config.price_source.SystemClock", lambda: exchanges.clock)
+    calls = iter(["0x1", {"number": "0x1", "timestamp": hex(NOW_S)}, f"0x{10**18:064x}"])
+    replies = {
+        "own": lambda: {"p": 1},
+        "rpc": lambda: {"result": next(calls)},
+        "api.coinbase.com": lambda: {"data": {"currency": "CBETH", "rates": {"ETH": "1"}}},
+    }
+    exchanges.reply = lambda url: replies.get(url.host, lambda: (451, ""))()
+    source = {"name": "own", "url": "https://own/", "path": ["p"]}
+    if is_rate:
+        source = make_chain_source("rpc", [make_market(0, "CBETH-ETH")])
+    path = write_manifest(tmp_path, sources=[source])
+    assert run(["sources", "--cross-check", "--pairs", "CBETH-ETH", "-f", path]) == 0
+    assert "cross-check CBETH-ETH: 2 sources agree" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

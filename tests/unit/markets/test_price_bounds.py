@@ -120,7 +120,8 @@ async def test_an_out_of_bounds_price_is_not_observed(server, price, limit):
 
 async def test_out_of_bounds_source_neither_vetoes_a_valid_one_nor_stops_its_retry(server):
     valid = at(server, "c", *[make_response("", status="503 Unavailable")] * 2, priced("3000"))
-    seen, _, _ = await observe(at(server, "a", priced("3")), valid, bounds=BOUNDS)
+    bounds = {pair: limits._replace(min_sources=1) for pair, limits in BOUNDS.items()}
+    seen, _, _ = await observe(at(server, "a", priced("3")), valid, bounds=bounds)
     assert (seen.price, seen.sources) == (3000 * ONE, ("c",))
 
 

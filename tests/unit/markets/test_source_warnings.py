@@ -6,12 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.spec.parse import load_yaml, make_resource, parse_network, review_sources
 from gossip_price_operator.status.events import make_events
 from support.sources.exchanges import Exchanges
-from support.sources.preset_world import Member, World, make_ticker
-from support.sources.rpc_provider import Provider, compute_rate, make_chain_source, make_market
+from support.sources.rpc_provider import make_chain_source, make_market
 
 EXAMPLES = sorted((Path(__file__).parents[3] / "examples").glob("*.yaml"))
 USD = ["kraken", "bitstamp", "gemini"]
@@ -30,7 +28,9 @@ BAND = "ETH-USD: a band from fewer than three sources"
         (USD, 2, {"sources": USD[:2]}, ["ETH-USD: only two sources"]),
         (USD[:2] + USDT, 3, {}, ["USDT-USD: only two sources list this conversion rate"]),
         (USD[:2] + USDT, 1, {"sources": USD[:1]}, []),
-        (USD, 1, {}, [MINORITY.format(1, 3)]),
+        (USD, 1, {}, []),
+        (USD, 1, {"minSources": 1}, [MINORITY.format(1, 3)]),
+        (USD + USDT[:1], 1, {}, [MINORITY.format(2, 4)]),
         (USD, 1, {"minSources": 2}, []),
         (USD + USDT[:1], 3, {"minSources": 2}, [MINORITY.format(2, 4)]),
         (
@@ -86,36 +86,6 @@ async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monke
     (logged,) = (one.detail for one in caplog.records if one.message == "sources_fragile")
     assert logged.startswith("AA-USD, BB-USD: only two sources")
     assert node.warnings == (logged,)
-
-
-@pytest.mark.parametrize(
-    ("exchange", "limits", "is_pool", "is_warned"),
-    [
-        ({}, {}, False, True),
-        ({}, {}, True, False),
-        ({"exclude": ["VAULT-USD"]}, {}, False, False),
-        ({"aliases": {"VAULT": "UNLISTED"}}, {}, False, False),
-        ({}, {"sources": ["bitstamp", "rpc"]}, False, False),
-    ],
-)
-def test_node_warns_if_a_market_price_joins_a_contracts_rate(exchange, limits, is_pool, is_warned):
-    world = World(lambda _name, time_s: {"VAULT": make_ticker(0.97, time_s)}, 60)
-    world.providers["rpc"] = Provider()
-    chain = make_chain_source("rpc", [make_market(0, "VAULT-USD", is_pool=is_pool)])
-    options = {"bounds": parse_bounds({"VAULT-USD": limits})}
-    member = Member([{"name": "bitstamp", **exchange}, chain], options=options)
-    world.run([member], ["VAULT-USD"], 1)
-    seen = member.rounds[0]
-    assert ("add `exclude: [VAULT-USD]`" in str(seen.warnings)) is is_warned
-    assert (seen.prices["VAULT-USD"] == compute_rate(0, 0) * 10**18) is bool(exchange)
-
-
-def test_node_warns_about_a_thin_market_before_it_trades():
-    world = World(lambda *_: {"VAULT-ETH": make_ticker(0.97, -3_000)}, 60)
-    world.providers["rpc"] = Provider()
-    member = Member(["coinbase-exchange", make_chain_source("rpc", [make_market(0, "VAULT-ETH")])])
-    world.run([member], ["VAULT-ETH"], 1)
-    assert "add `exclude: [VAULT-ETH]`" in str(member.rounds[0].warnings)
 
 
 @pytest.mark.parametrize(

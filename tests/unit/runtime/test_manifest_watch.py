@@ -63,7 +63,7 @@ class Member:
         self.watch = ManifestWatch(manifest, GIVEN)
         self.watch.start(self.chain, self.now_s)
         source = self.make_source(manifest.load_settings(GIVEN), self.chain)
-        self.switch = SourceSwitch(source, lambda: self.now_s)
+        self.switch = SourceSwitch(source, lambda: self.now_s, self.watch.list_allowed())
 
     def make_source(self, settings, chain):
         self.sources.append(make_price_source(settings, chain.newest.pairs))
@@ -120,12 +120,12 @@ async def test_new_pair_has_its_limits_in_its_first_round(member):
     assert await member.observe(START + 60) == [1, 0]
 
 
-async def test_pair_that_the_manifest_forgot_gets_its_limits_later(member):
+async def test_pair_that_the_manifest_forgot_is_observed_once_it_is_listed(member):
     member.start()
     member.chain = BOTH
-    assert await member.observe(START + 60) == [1, 1]
-    member.write(pairs=["ETH-USD", {"name": "BTC-USD", "minPrice": 5}])
-    assert await member.observe(START + 75) == [1, 0]
+    assert await member.observe(START + 60) == [1, 0]
+    member.write(pairs=PAIRS)
+    assert await member.observe(START + 75) == [1, 1]
 
 
 async def test_new_settings_remember_which_sources_have_quoted(member):
@@ -206,7 +206,16 @@ async def test_released_unit_says_that_it_needs_a_restart(member):
     member.chain = BOTH
     assert (member.poll(), member.poll()) == (["manifest_needs_restart"], [])
     assert member.find_problems() == [f"{MISSING}, and restart the node"]
-    assert await member.observe(START + 60) == [1, 1]
+    assert await member.observe(START + 60) == [1, 0]
+
+
+@pytest.mark.parametrize(("pairs", "prices"), [(["ETH-USD"], [1, 0]), (None, [1, 1])])
+async def test_restart_observes_an_unlisted_pair_only_without_written_pairs(member, pairs, prices):
+    member.write(pairs=pairs)
+    member.chain = BOTH
+    member.now_s = START + 60
+    member.start()
+    assert await member.observe(START + 60) == prices
 
 
 def adopt(member, epoch):

@@ -33,7 +33,7 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_syntax import PAIRS
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
-from gossip_price.pricing.dead_markets import Freshness
+from gossip_price.pricing.dead_markets import STREAM, Freshness
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 
 
@@ -253,6 +253,11 @@ class SourceClient:
                 is_needed=self._find_request_misfit(timing, observation.rates) is not None,
             )
         now = self._clock.now()
+        if frozen := self._find_frozen(quotes, now.mono_ms):
+            # A request would start the wait anew, and so accept the same price for as long again.
+            context.results.update({pair: frozen[pair] for pair in frozen.keys() & pairs})
+            context.streamed.update(frozen.keys() & pairs)
+            return
         for pair in quotes.keys() & pairs:
             if not isinstance(quote := self._freshness.recheck(pair, quotes[pair], 0, now), Quote):
                 continue
@@ -263,6 +268,14 @@ class SourceClient:
             self._recent.remember({pair: quote}, quiet.get(pair, now.mono_ms))
             context.results[pair] = quote
             (context.kept if pair in quiet else context.streamed).add(pair)
+
+    def _find_frozen(self, quotes: Mapping[str, Quote], mono_ms: int) -> dict[str, QuoteResult]:
+        """Return an error for each streamed quote if none of them has changed for too long."""
+        limit_s = self.source.get_stale_after_s(None)
+        if limit_s is None or not quotes:
+            return {}
+        prices = hash(frozenset(quote.price for quote in quotes.values()))
+        return self._freshness.find_frozen(STREAM, prices, quotes, limit_s, mono_ms)
 
     async def _send_in_turns(
         self, requests: Sequence[Request], observation: Observation, context: QueryContext

@@ -6,6 +6,7 @@ Consensus cannot do this, because every member reads the same wrong price.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from statistics import median
 from typing import Final, NamedTuple
 
@@ -40,7 +41,8 @@ class Comparison(NamedTuple):
 def add_references(configured: Sequence[Source]) -> tuple[Source, ...]:
     """Return the configured sources followed by every other preset."""
     names = {source.name for source in configured}
-    return (*configured, *(one for one in PRESETS.values() if one.name not in names))
+    added = (one for one in PRESETS.values() if one.name not in names)
+    return (*configured, *(replace(one, is_reference=True) for one in added))
 
 
 def admit_references(bounds: Mapping[str, PriceBounds]) -> dict[str, PriceBounds]:
@@ -85,7 +87,7 @@ def compare(
         problem = "no configured source provides this pair"
     elif supplied < needed:
         problem = (
-            f"only {supplied} of the configured sources can provide this pair, but minSources is"
+            f"only {supplied} of the configured sources can provide this pair, but it needs"
             f" {needed}; add a source that lists it"
         )
     elif len(prices) == 1:

@@ -29,6 +29,8 @@ LOG_INTERVAL_MS: Final = 600_000
 _NUMBERS: Final = re.compile(r"(?<!status )\b[\w.]*\d[\w.]*")
 #: The reasons that concern the value of a live quote.
 _LIVE: Final = ("outlier", "out_of_range")
+#: The reasons that usually last until the settings change, the most certain first.
+_CORRECTABLE: Final = ("settings", "wrong_pair", "stale")
 
 log = logging.getLogger(__name__)
 #: Commands that do not configure logging print the results themselves. This handler stops Python
@@ -41,6 +43,8 @@ class _FailureState:
     """The failure state of one source. `since_ms` has each failing pair's start (wall time)."""
 
     since_ms: dict[str, int] = field(default_factory=dict)
+    #: The errors of the latest observation, by pair.
+    errors: Mapping[str, SourceError] = field(default_factory=dict)
     #: When the source began failing for all pairs (wall time), or 0 if any pair succeeds.
     failing_since_ms: int = 0
     #: The logged failures by pair: when each was first logged (monotonic), and its fingerprint.
@@ -77,6 +81,20 @@ class Failures:
         """Return when each source began failing for all pairs (Unix seconds), or 0 if it works."""
         return {name: one.failing_since_ms / 1_000 for name, one in self._states.items()}
 
+    def describe_rejected(self) -> dict[str, str]:
+        """Return one rejected quote of each source that has any, as `PAIR: reason: detail`."""
+        described = {}
+        for name, state in self._states.items():
+            rejected = [
+                (_CORRECTABLE.index(error.reason), pair)
+                for pair, error in state.errors.items()
+                if error.reason in _CORRECTABLE
+            ]
+            if rejected:
+                _, pair = min(rejected)
+                described[name] = f"{pair}: {state.errors[pair]}"
+        return described
+
     def count_expected(self, outcome: Aggregate) -> int:
         """Count the sources that have or had a market for a pair, unless they fail for all."""
         return sum(
@@ -106,7 +124,7 @@ class Failures:
                     quotes[name] += 1
                 self._states[name].remember(pair, result)
         for name, state in self._states.items():
-            failing = errors[name]
+            state.errors = failing = errors[name]
             state.served &= results_by_pair.keys()
             if quotes[name]:
                 self.outcomes[name, GOOD] += quotes[name]

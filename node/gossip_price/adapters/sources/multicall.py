@@ -30,7 +30,7 @@ _WORD: Final = 32
 #: Where batches do not work, they are tried again after at most this many queries.
 RETRY_QUERIES_MAX: Final = 64
 #: The reasons for which a market that has answered properly gives no price.
-_MARKET_STATES: Final = frozenset({"stale", "ahead", "illiquid", "wrong_pair"})
+_MARKET_STATES: Final = frozenset({"stale", "ahead", "illiquid", "wrong_pair", "settings"})
 
 
 class Batching:

@@ -85,7 +85,7 @@ async def observe_band(*sources, pair=PAIR, limits=None, **options) -> str:
         # Quotes that are rejected for their price or spread count.
         ([80, 100, 102], {"dropOutliers": True}, "80 101 102"),
         ([80, 100, 120], {"minPrice": 99, "maxPrice": 101}, "80 100 120"),
-        ([80, 100], {"minPrice": 99}, "80 100 100.05"),
+        ([80, 100], {"minPrice": 99, "minSources": 1}, "80 100 100.05"),
         ([100, 100, "50 60 70"], None, "70 100 100.05"),
         # Dead markets do not, whatever their spread. Their loss raises the floor.
         ([100, 100, "59 60 61 9"], {"minVolume": 10}, "99.5 100 100.5"),
@@ -99,7 +99,7 @@ async def observe_band(*sources, pair=PAIR, limits=None, **options) -> str:
         ([100, 60, "40 60 80"], None, "59.97 60 100"),
         ([100, 60, "40 60 81"], None, "0 0 0"),
         ([100, 60, "58 60 62"], {"maxSpread": "5%"}, "0 0 0"),
-        ([100, "97 101 105"], None, "99.95 100 101"),
+        ([100, "97 101 105"], {"minSources": 1}, "99.95 100 101"),
         # No price, no band.
         ([80, 120], None, "0 0 0"),
         (["50 60 70"], None, "0 0 0"),
@@ -191,8 +191,8 @@ async def test_edges_are_neither_requested_nor_reported(server, caplog):
     sources = (
         Source("each", server.url + "/each/{pair}", ("price",)),
         Source("bulk", server.url + "/bulk?ids={pairs}", ("{pair}",), each="{pair}"),
-        Source("fixed", server.url + "/fixed", ("price",)),
-        at(server, "down", make_response("", status="451 Unavailable")),
+        Source("fixed", server.url + "/fixed", ("price",), exclude=("BTC",)),
+        replace(at(server, "down", make_response("", status="451 Unavailable")), path=("{pair}",)),
     )
     observer = make_observer(*sources, pairs=BANDED, min_sources=3)
     for observe in (observer.probe, observer.observe):
@@ -245,7 +245,7 @@ async def test_members_that_lost_sources_widen_the_band_and_still_agree(
             serve(
                 server,
                 f"{market[0].lower()}{place}",
-                {market: f"1 1 1 {0 if place and market in dead else 9}"},
+                {market: f"1 1 1 {0 if place == 2 and market in dead else 9}"},
                 quotes=(("USD", "USDT"),) * (market == "ETH-USDT" and not is_derived),
             )
             for market in ("ETH-USDT", "USDT-USD")

@@ -14,6 +14,7 @@ from support.sources.price_observer import NOW_S
 
 ADDRESS = "0x7f39C581F595B53c5cb19bD0b3f8dA6c935E2Ca0"
 CALL = {"address": ADDRESS, "function": "stEthPerToken()", "decimals": 18}
+MARKET_PRICE = CALL | {"function": "price_oracle()"}
 FEED = CALL | {"function": "latestRoundData()", "result": 1, "timeResult": 3}
 HEAD = [{"result": "0x1"}, {"result": {"number": "0x10", "timestamp": hex(NOW_S)}}]
 
@@ -50,7 +51,6 @@ def test_configuration_round_trips() -> None:
         (make_source(CALL | {"function": "getRoundData(uint80)", "arguments": ["7"]}), "round ID"),
         (make_source(FEED | {"timeResult": 1}), "different positions"),
         (make_source(FEED | {"result": -1}), "result"),
-        (make_source(FEED | {"timeResult": None}, maxAge="1h"), "set timeResult: 3"),
         (make_source(staleAfter="1h"), "staleAfter cannot be set for an on-chain source"),
         (make_source(None), "exactly one of uniswapV3 and call"),
         (make_source(path=["p"]), "path cannot be set for an on-chain source"),
@@ -132,11 +132,11 @@ async def test_failed_chain_does_not_lower_the_minimum_for_exchanges(
 ) -> None:
     exchanges = Exchanges(monkeypatch)
     rpc = iter([*HEAD, {"result": f"0x{10**18:064x}"}] if is_up else [])
-    replies = {"a.example": lambda: {"p": 1}, "rpc.example": lambda: next(rpc, (503, ""))}
+    replies = {"a.example": lambda: {"WSTETH": 1}, "rpc.example": lambda: next(rpc, (503, ""))}
     exchanges.reply = lambda url: replies.get(url.host, lambda: (503, ""))()
-    others = [{"name": one, "url": f"https://{one}.example/", "path": ["p"]} for one in "abc"]
+    others = [{"name": one, "url": f"https://{one}.example/", "path": ["{base}"]} for one in "abc"]
     derived = {"STETH-WSTETH": ["WSTETH-STETH"]}
-    node = exchanges.start_node(make_source(), *others, min_sources=3, derived=derived)
+    node = exchanges.start_node(make_source(MARKET_PRICE), *others, min_sources=3, derived=derived)
     (seen,) = await node.observe(["STETH-WSTETH"], 20)
     assert (bool(seen.price), seen.sources) == (is_up, sources)
 
@@ -150,10 +150,10 @@ async def test_contract_lowers_the_minimum_unless_it_is_an_outlier_or_the_pair_h
     exchanges = Exchanges(monkeypatch)
     rpc = iter([*HEAD, {"result": f"0x{rate * 10**18:064x}"}])
     replies = {"c.example": lambda: (404, ""), "rpc.example": lambda: next(rpc)}
-    exchanges.reply = lambda url: replies.get(url.host, lambda: {"p": 1})()
+    exchanges.reply = lambda url: replies.get(url.host, lambda: {"WSTETH": 1})()
     node = exchanges.start_node(
-        make_source(),
-        *({"name": one, "url": f"https://{one}.example/", "path": ["p"]} for one in "abc"),
+        make_source(MARKET_PRICE),
+        *({"name": one, "url": f"https://{one}.example/", "path": ["{base}"]} for one in "abc"),
         min_sources=4,
         derived={"STETH-WSTETH": ["WSTETH-STETH"]},
         bounds=parse_bounds({"WSTETH-STETH": limits}),

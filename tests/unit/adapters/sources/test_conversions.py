@@ -85,7 +85,8 @@ async def test_quotes_without_a_conversion_rate_are_rejected(
         *quote_tether(server, 1, "a", "b"),
     ]
     prices, _, answers = await observe_all(*sources, pairs=["ETH-USD"])
-    assert (prices["ETH-USD"].price, prices["ETH-USD"].sources) == (3_000 * ONE, ("dollars",))
+    assert prices["ETH-USD"].reason == "no_rate"
+    assert prices["ETH-USD"].detail.startswith("1 of 2 required sources")
     assert answers["a", "no_rate"] == answers["b", "no_rate"] == 1
 
 
@@ -104,7 +105,7 @@ async def test_quotes_without_a_conversion_rate_are_rejected(
         ([1, 1, None], 2, {}, 3_000),
         ([1, "", ""], 2, {}, 3_000),
         ([1, "", None], 2, {}, None),
-        ([1, None, None], 1, {}, 3_000),
+        ([1, None, None], 1, {}, None),
         ([1, None, None], 2, {"ETH-USD": {"minSources": 1}}, 3_000),
         ([1, None, None], 1, {"ETH-USD": {"minSources": 2}}, None),
         ([1, None, None], 2, {"USDT-USD": {"minSources": 1}}, None),
@@ -206,7 +207,7 @@ async def test_one_rate_quote_is_enough_to_skip_retrying_a_slow_source(
     async def silent(writer: asyncio.StreamWriter) -> None:
         await asyncio.Event().wait()
 
-    slow = Source("slow", server.serve("/slow", silent), ("p",))
+    slow = Source("slow", server.serve("/slow", silent), ("p",), exclude=("BTC",))
     dollars = quote(server, "dollars", TRUTH | {"USDT-USD": 1})
     sources = [dollars, *quote_tether(server, 1, "a", "b"), slow]
     _, requests, _ = await observe_all(*sources, pairs=["ETH-USD"], min_sources=3, timeout_s=0.2)
@@ -214,7 +215,9 @@ async def test_one_rate_quote_is_enough_to_skip_retrying_a_slow_source(
 
 
 async def test_single_price_source_is_not_used_for_other_pairs(server: CannedServer) -> None:
-    fixed = Source("fixed", server.serve("/fixed", make_response('{"p": 3000}')), ("p",))
+    fixed = Source(
+        "fixed", server.serve("/fixed", make_response('{"p": 3000}')), ("p",), exclude=("SOL",)
+    )
     dollars = quote(server, "dollars", TRUTH | {"USDT-USD": 0.96})
     sources = [fixed, dollars, *quote_tether(server, 0.96, "a")]
     prices, _, _ = await observe_all(*sources, pairs=["ETH-USD"], min_sources=3)

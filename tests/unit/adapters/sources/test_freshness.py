@@ -297,13 +297,15 @@ def test_rejected_quote_with_an_absurd_value_costs_no_evidence(wrong):
     world.inspect = lambda node: msgspec.msgpack.encode(
         [trace(node.outcome), describe_sources(node)]
     )
-    assert run(world, ["upbit", "kraken", "bitstamp"], 1, 6).rounds[5].prices[ETH]
+    assert run(world, ["upbit", "kraken", "bitstamp", "bitfinex"], 1, 6).rounds[5].prices[ETH]
 
 
 def test_bug_in_reading_one_source_is_its_failure_alone(monkeypatch):
     monkeypatch.setattr(
-        RequestSender, "_find_frozen", lambda self, *_: {"gemini": {}}[self.source.name]
+        RequestSender,
+        "_find_frozen",
+        lambda self, *_: {"gemini": {}, "bitstamp": {}}[self.source.name],
     )
-    seen = run(World(list_tickers, 5), ["kraken", "gemini"], 1, 6).rounds[5]
+    seen = run(World(list_tickers, 5), ["kraken", "gemini", "bitstamp"], 1, 6).rounds[5]
     assert seen.prices[ETH]
     assert seen.results["kraken", ETH].detail == "internal error: KeyError"

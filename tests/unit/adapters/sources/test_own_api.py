@@ -83,18 +83,18 @@ def test_advice_for_an_ambiguous_source_guesses_no_pair_and_no_placeholder(pairs
 
 
 @pytest.mark.parametrize("path", [["usd"], ["{quote}"]])
-def test_source_that_no_pair_names_is_reported_with_the_pair_that_gets_it(path):
+def test_source_that_no_pair_names_gives_no_quote(path):
     token = TOKEN | {"sources": ["kraken"]}
     source = ACME | {"path": path}
     (warning,) = review_sources(parse(["ETH-USD", token], source)).ambiguous
-    assert "acme has one price and no pair names it, so it is taken for ETH-USD" in warning
+    assert "acme gives no quote for ETH-USD, because it has one price and no pair names" in warning
     assert read_advice(warning) == TOKEN | {"name": "TOKEN-USD"}
+    assert review_sources(parse(["ETH-USD"], source)).ambiguous == [warning]
 
     for pairs, changes in (
         (["ETH-USD", TOKEN], {}),
         (["ETH-USD", token], {"exclude": ["ACME"]}),
         (["ETH-USD", token], {"path": ["{base}"]}),
-        (["ETH-USD"], {}),
         ([token], {}),
     ):
         assert review_sources(parse(pairs, source | changes)).ambiguous == []

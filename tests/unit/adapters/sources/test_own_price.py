@@ -51,7 +51,13 @@ def list_corrections(warning):
 @pytest.mark.parametrize(
     ("source", "pairs", "served"),
     [
-        (BY_ID, ["BTC-USD", "ETH-USD", "ETH-BTC"], "BTC-USD"),
+        (BY_ID, ["BTC-USD", "ETH-USD", "ETH-BTC"], ""),
+        (BY_ID, ["AAPL-USD", "SAP-EUR"], ""),
+        (BY_ID, [name_api("AAPL-USD"), "BTC-USD", "SAP-EUR"], "AAPL-USD BTC-USD"),
+        (BY_ID, [name_api("AAPL-USD"), name_api("SAP-EUR")], ""),
+        (BY_ID | {"each": "{pair}"}, ["BTC-USD", "ETH-USD", "ETH-BTC"], "BTC-USD"),
+        (RATES, ["USD-JPY", "USD-EUR", "BTC-USD"], ""),
+        (RATES, [name_api("USD-JPY"), "BTC-USD"], "USD-JPY"),
         (BY_ID, [name_api("ETH-USD"), "ETH-BTC"], "ETH-USD"),
         (BY_ID, [name_api("ETH-USD"), name_api("ETH-BTC")], ""),
         (FIRST, ["ACME-USD", "BETA-USD"], ""),
@@ -76,7 +82,8 @@ def test_different_markets_do_not_share_a_place(source, pairs, served):
         (API | {"path": ["{base_lower}"], "aliases": {"WETH": "eth"}}, "ETH-USD WETH-USD"),
         (API | {"path": ["0", "{quote}"]}, "ETH-USD ETH-EUR"),
         (BY_ID | {"echoes": [{"path": ["in"], "text": "{quote}"}]}, "ETH-USD ETH-EUR"),
-        (RATES, "USD-JPY USD-EUR BTC-USD"),
+        (RATES, "USD-JPY USD-EUR"),
+        (BY_ID | {"each": "{pair}"}, "AAPL-USD SAP-EUR"),
         (API | {"each": "{base}{quote}", "path": ["USD{quote}", "0"]}, "USD-JPY USD-EUR BTC-USD"),
     ],
 )
@@ -102,7 +109,7 @@ def test_conversion_rate_never_displaces_a_pair():
 def test_conversion_rate_that_loses_its_only_source_is_reported():
     exchange = {"name": "a", "url": "https://a/", "path": ["{pair}"], "quotes": {"EUR": "USD"}}
     (warning,) = review_sources(parse(RATES, ["BTC-EUR"], [exchange])).ambiguous
-    assert warning.startswith("api gives no quote for USD-EUR")
+    assert warning.startswith("api gives no quote for BTC-EUR, USD-EUR")
     corrected = parse(RATES | {"exclude": ["BTC-EUR"]}, ["BTC-EUR"], [exchange])
     assert (list_served(corrected), review_sources(corrected).ambiguous) == ("USD-EUR", [])
 
@@ -137,14 +144,6 @@ def test_each_correction_ends_the_warning(source, pairs, results):
     corrected = [parse(source | one, pairs.split()) for one in list_corrections(warning)]
     assert list(map(list_served, corrected)) == results
     assert not any(review_sources(spec).ambiguous for spec in corrected)
-
-
-def test_source_without_a_currency_keeps_its_quotes_in_several_and_is_reported():
-    spec = parse(BY_ID, ["AAPL-USD", "SAP-EUR"])
-    assert list_served(spec) == "AAPL-USD SAP-EUR"
-    (warning,) = review_sources(spec).ambiguous
-    assert "names no currency" in warning
-    assert review_sources(parse(BY_ID | {"each": "{pair}"}, list(spec.pairs))).ambiguous == []
 
 
 def test_conversion_rate_counts_among_the_currencies():

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -56,7 +57,9 @@ async def test_tls_error_during_a_response_affects_only_that_source(tmp_path: Pa
     async with CannedServer.start(certificate) as server:
         good = Source("good", server.serve("/good", RESPONSE), ("price",))
         broken = Source("broken", server.serve("/broken", break_off), ("price",))
-        seen, requests, _ = await observe(good, broken, ca_file=authority)
+        seen, requests, _ = await observe(
+            good, replace(good, name="other"), broken, ca_file=authority
+        )
     assert seen.price == 30005 * 10**17, seen.detail
     assert requests["broken", "connection"] > 0
 

@@ -93,7 +93,7 @@ async def test_retries_stay_within_a_small_budget(exchanges: Exchanges) -> None:
     [
         pytest.param([3_000, 3_001], 1, id="the missing quote cannot matter"),
         pytest.param([3_000, 3_200], 3, id="it would move the median"),
-        pytest.param([3_000], 3, id="a lone quote shows no agreement"),
+        pytest.param([3_000], 12, id="a lone quote gives no price"),
         pytest.param([3_000, 4_000], 12, id="there is no price without it"),
     ],
 )

@@ -5,6 +5,7 @@ import gzip
 import json
 import zlib
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from email.utils import format_datetime
@@ -20,6 +21,7 @@ from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.unlisted import UNLISTED_MS
 from gossip_price.markets import sources
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.markets.sources import Reading, Source
 from gossip_price.pricing.quotes import SourceError
@@ -397,7 +399,8 @@ async def test_deadline_is_doubled_while_there_is_no_price(server: CannedServer)
 
 async def test_quotes_received_by_the_deadline_are_used(server: CannedServer) -> None:
     sources = [at(server, "quick", priced("3000")), at(server, "slow", silent)]
-    price, requests, answers = await observe(*sources, timeout_s=600, deadline_s=0.2)
+    bounds = {PAIR: PriceBounds(min_sources=1)}
+    price, requests, answers = await observe(*sources, bounds=bounds, timeout_s=600, deadline_s=0.2)
     assert (price.price, price.sources) == (3_000 * ONE, ("quick",))
     assert requests == answers == {("quick", "ok"): 1, ("slow", "timeout"): 1}
 
@@ -578,6 +581,7 @@ async def test_unlisted_pair_keeps_its_reason_during_other_failures(
     table = make_response(json.dumps({f"C{number}": 1 for number in range(40)} | {"ETH": 3_000}))
     away = make_response("{}", status="404 Not Found")
     source = Source("all", server.serve("/all", table, table, away, away, table), ("{base}",))
+    source = replace(source, stale_after_s=86_400)
     clock = ManualClock(NOW_S * 1_000)
     observer = make_observer(source, clock=clock)
     reasons = []

@@ -543,3 +543,20 @@ async def test_message_from_the_near_future_does_not_make_the_others_late() -> N
         await venue.tick("ETH-USD", age_s=-5)
         await venue.tick("BTC-USD")
         assert await venue.observe() == [STREAMED, STREAMED]
+
+
+@pytest.mark.parametrize(("step", "expected"), [(0, 0), (1, STREAMED + 80)])
+async def test_stream_that_repeats_an_undated_price_for_an_hour_stops_counting(
+    step: int, expected: int
+) -> None:
+    async with open_venue() as venue:
+        venue.stream = venue.stream._replace(time_path=None)
+        venue.start()
+        await venue.connect()
+        prices = []
+        for number in range(81):
+            venue.advance(50)
+            await venue.tick(*PAIRS, price=STREAMED + step * number)
+            prices.append((await venue.observe())[0])
+    assert min(prices[:72]) == STREAMED
+    assert prices[-1] == expected

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+import yaml
 
 from chain.uniswap import LIQUIDITY, Pool
 from gossip_price.markets.source_mapping import parse_source
@@ -58,6 +59,16 @@ async def test_unusable_pool_or_chain_is_explained(anvil) -> None:
         )
     ]
     assert reasons == ["", "stale", "ahead", "wrong_chain", "wrong_pair", "rpc", "rpc", "illiquid"]
+
+
+async def test_pool_without_a_floor_suggests_one_that_gives_a_price(anvil) -> None:
+    pool = Pool(anvil)
+    anvil.advance(1_800)
+    refused = await observe(anvil, pool.to_market(minLiquidity="1"))
+    assert (refused.price, refused.reason) == (0, "settings")
+    advice = yaml.safe_load(refused.detail.split("`")[1])
+    assert int(advice["minLiquidity"]) == pytest.approx(LIQUIDITY / 2)
+    assert (await observe(anvil, pool.to_market(**advice))).price
 
 
 async def test_liquidity_must_last_for_the_whole_window(anvil) -> None:

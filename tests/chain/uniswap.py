@@ -47,5 +47,6 @@ class Pool:
         self._price = price
 
     def to_market(self, **changes: object) -> dict:
-        twap = {"pool": self.address, "base": self.base, "quote": self.quote} | changes
+        twap = {"pool": self.address, "base": self.base, "quote": self.quote}
+        twap |= {"minLiquidity": str(LIQUIDITY // 2)} | changes
         return {"pair": "ETH-USDC", "uniswapV3": twap}

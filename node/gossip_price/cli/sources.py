@@ -46,6 +46,7 @@ from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, re
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
 from gossip_price.markets.source_warnings import find_source_warnings
+from gossip_price.markets.sources import Source
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, NetworkFile
@@ -330,9 +331,7 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
         ]
     warnings = ambiguous + dependent + fragile
     warnings += (
-        f"{source.name} has no timestamp, book or volume, so it stops counting once its prices have"
-        " not changed for an hour; set `timePath`, or `staleAfter` to its longest quiet period, or"
-        " `staleAfter: never` for a fixed peg"
+        _explain_undated(source)
         for source in configured.sources
         if source.is_undated and source.stale_after_s is None
     )
@@ -344,6 +343,15 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
         )
     warnings += find_deviation_warnings(query.max_deviation_bp)
     return warnings
+
+
+def _explain_undated(source: Source) -> str:
+    subject = f"{source.name} or its stream" if source.stream else source.name
+    return (
+        f"{subject} has no timestamp, book or volume, so it stops counting once its prices have not"
+        " changed for an hour; set timePath, or set staleAfter above its longest quiet period, as in"
+        " `staleAfter: 6h`, or `staleAfter: never` for a fixed peg"
+    )
 
 
 def _cross_check(

@@ -281,7 +281,7 @@ class StatusBoard:
         if shown is not None:
             more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
             message = f"{shown.pair}: {shown.detail or shown.reason}"
-            problem = message[: PROBLEM_CHARS_MAX - len(more)] + more
+            problem = _shorten(message, PROBLEM_CHARS_MAX - len(more)) + more
         return StatusSources(
             priced=len(seen) - len(lacking) if seen else None,
             problem=problem,
@@ -326,3 +326,11 @@ class StatusBoard:
 
 def _name_epoch(document: Document) -> EpochName:
     return EpochName(number=document.epoch, hash="0x" + document.hash.hex())
+
+
+def _shorten(message: str, length_max: int) -> str:
+    """Cut the middle of a long message, because it starts with the cause and ends with the fix."""
+    if len(message) <= length_max:
+        return message
+    kept = length_max // 3
+    return f"{message[: length_max - kept - 1]}…{message[-kept:]}"

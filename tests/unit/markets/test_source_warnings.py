@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 
 from gossip_price.spec.parse import load_yaml, make_resource, parse_network, review_sources
 from gossip_price_operator.status.events import make_events
+from support.manual import DOCS
 from support.sources.exchanges import Exchanges
 from support.sources.rpc_provider import make_chain_source, make_market
 
@@ -71,6 +73,19 @@ def test_derived_band_is_as_fragile_as_its_weakest_component():
 @pytest.mark.parametrize("path", EXAMPLES, ids=lambda path: path.name)
 def test_examples_give_no_warning(path):
     assert review_sources(parse_network(load_yaml(path.read_text())).spec) == ([], [], [])
+
+
+def test_manifests_in_the_manual_lose_no_quote():
+    pages = [DOCS.parent / "README.md", *DOCS.rglob("*.md")]
+    blocks = re.findall(r"(?s)```yaml\n(apiVersion.*?)```", "".join(map(Path.read_text, pages)))
+    manifests = [block for block in blocks if "kind: PriceNetwork" in block and "sources" in block]
+    assert len(manifests) >= 5
+    for text in manifests:
+        resource = load_yaml(text)
+        written = {
+            key: resource["spec"][key] for key in resource["spec"].keys() & {"pairs", "price"}
+        }
+        assert review_sources(parse_network(make_resource(written)).spec).ambiguous == []
 
 
 async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monkeypatch, caplog):

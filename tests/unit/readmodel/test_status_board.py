@@ -47,7 +47,18 @@ def make_board(now: list[int], **more: Any) -> StatusBoard:
 def test_summarises_source_results(seen: list[SourcePrice], sources: dict[str, Any]) -> None:
     described = make_board([START], get_seen=lambda: seen).describe()["sources"]
     assert described.pop("observations").keys() == {one.pair for one in seen if one.price}
-    assert described == sources | {"available": True, "failing": {}, "startTime": None}
+    assert described == sources | {
+        "available": True,
+        "failing": {},
+        "rejected": {},
+        "startTime": None,
+    }
+
+
+def test_long_problem_keeps_its_cause_and_its_fix() -> None:
+    seen = [SourcePrice("A-USD", 0, reason="http", detail=f"cause {'x' * 900} fix")]
+    problem = make_board([START], get_seen=lambda: seen).describe()["sources"]["problem"]
+    assert (problem[:12], problem[-3:], len(problem)) == ("A-USD: cause", "fix", 500)
 
 
 def test_explains_only_first_of_many_unpriced_pairs() -> None:

@@ -545,7 +545,7 @@ async def test_message_from_the_near_future_does_not_make_the_others_late() -> N
         assert await venue.observe() == [STREAMED, STREAMED]
 
 
-@pytest.mark.parametrize(("step", "expected"), [(0, 0), (1, STREAMED + 80)])
+@pytest.mark.parametrize(("step", "expected"), [(0, 0), (1, STREAMED + 124)])
 async def test_stream_that_repeats_an_undated_price_for_an_hour_stops_counting(
     step: int, expected: int
 ) -> None:
@@ -554,9 +554,9 @@ async def test_stream_that_repeats_an_undated_price_for_an_hour_stops_counting(
         venue.start()
         await venue.connect()
         prices = []
-        for number in range(81):
-            venue.advance(50)
+        for number in range(125):
+            venue.advance(30)
             await venue.tick(*PAIRS, price=STREAMED + step * number)
             prices.append((await venue.observe())[0])
-    assert min(prices[:72]) == STREAMED
+    assert min(prices[:121]) == STREAMED
     assert prices[-1] == expected

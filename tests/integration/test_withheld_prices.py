@@ -1,4 +1,4 @@
-"""A real `node -f` starts with an unsafe manifest, and `status` and the log show each correction."""
+"""A real `node -f` starts with an unsafe manifest, and its status and log show the corrections."""
 
 import json
 import subprocess

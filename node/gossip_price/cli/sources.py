@@ -349,8 +349,8 @@ def _explain_undated(source: Source) -> str:
     subject = f"{source.name} or its stream" if source.stream else source.name
     return (
         f"{subject} has no timestamp, book or volume, so it stops counting once its prices have not"
-        " changed for an hour; set timePath, or set staleAfter above its longest quiet period, as in"
-        " `staleAfter: 6h`, or `staleAfter: never` for a fixed peg"
+        " changed for an hour; set timePath, or set staleAfter above its longest quiet period, as"
+        " in `staleAfter: 6h`, or `staleAfter: never` for a fixed peg"
     )
 
 

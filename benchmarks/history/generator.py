@@ -77,7 +77,7 @@ class History:
             self.network = data.create(
                 parse_network(make_resource(spec)).spec, start=int(time.time()) - _AGE_S
             )
-            record_kind(data.path, None, PriceKind.SIMULATED)
+            record_kind(data.path, PriceKind.SIMULATED)
         self.directory = data.path
         self.network_path = data.network_path
         self.document = self.network.file.epochs[0]

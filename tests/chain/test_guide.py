@@ -99,7 +99,7 @@ def sign_with_real_pool(manifest: dict) -> float:
     manifest["spec"]["price"] |= {"minSources": 1, "interval": "2s"}
     Path("oracle.yaml").write_text(yaml.safe_dump(manifest))
     command = [sys.executable, "-m", "gossip_price", "feed", "--port", str(port + 5)]
-    options = ("-f", "oracle.yaml", "--feed", "live", "--port", str(port))
+    options = ("-f", "oracle.yaml", "--feed", "auto", "--port", str(port))
     with subprocess.Popen(command, env=make_environment()) as feed:
         try:
             with LiveNetwork(*options, port=port) as network:

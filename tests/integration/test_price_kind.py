@@ -122,13 +122,13 @@ async def test_format_1_rows_name_their_sources(network, postgres_url, sql):
 
 
 @pytest.mark.parametrize(
-    "kinds", [(PriceKind.REAL, PriceKind.SIMULATED), (PriceKind.SIMULATED, PriceKind.REAL)]
+    ("before", "after"), [(None, "real"), ("unknown", "real"), ("mixed", "mixed")]
 )
-def test_a_mixed_directory_stays_mixed(tmp_path, kinds):
-    one, other = kinds
-    for added, expected in ((one, one), (one, one), (other, "mixed"), (one, "mixed")):
-        record_kind(tmp_path, read_kind(tmp_path), added)
-        assert read_kind(tmp_path) == expected
+def test_only_a_directory_without_a_kind_gets_one(tmp_path, before, after):
+    if before:
+        (tmp_path / "price-kind").write_text(before)
+    record_kind(tmp_path, PriceKind.REAL)
+    assert read_kind(tmp_path) == after
 
 
 def test_a_damaged_record_is_an_error(tmp_path):

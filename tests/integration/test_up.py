@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 
+from gossip_price.localnet.price_kind import read_kind
 from gossip_price.localnet.variables import PROXIES, REMEDIES
 from gossip_price.spec.parse import make_resource
 from support.localnet.live_network import find_free_ports, make_environment
@@ -257,23 +258,40 @@ def test_node_configuration_error_stops_network_and_shows_node_output(
     assert all(map(is_gone, up.find_pids().values()))
 
 
-def test_only_an_explicit_feed_mixes_real_and_simulated_prices(
-    start: Callable[..., Up], tmp_path: Path, postgres_url: str
-) -> None:
-    record = tmp_path / "data" / "price-kind"
+@pytest.fixture
+def offline(tmp_path: Path, postgres_url: str) -> Iterator[tuple[str, tuple[str, ...]]]:
+    """A URL that refuses connections, and the options of a short run with it as the source."""
     manifest = tmp_path / "network.yaml"
-    options = ("-f", str(manifest), "--database", postgres_url, "--for", "1s")
-    with socket.socket() as offline:
-        offline.bind(("127.0.0.1", 0))
-        url = f"http://127.0.0.1:{offline.getsockname()[1]}/"
-        spec = {"price": {"sources": [{"name": "exchange", "url": url, "path": ["price"]}]}}
-        header = {"apiVersion": "gossip-price.io/v1alpha1", "kind": "PriceNetwork"}
-        manifest.write_text(json.dumps({**header, "metadata": {"name": "x"}, "spec": spec}))
-        assert start(*options, "--feed", url).wait() == (0, "")
-        refused = start(*options, "--feed", "auto")
-        code, errors = refused.wait()
-    assert (code, refused.events, record.read_text()) == (1, [], "real\n")
-    assert "holds real prices" in errors
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{closed.getsockname()[1]}/"
+        source = {"name": "exchange", "url": url, "path": ["price"]}
+        manifest.write_text(json.dumps(make_resource({"price": {"sources": [source]}})))
+        yield url, ("-f", str(manifest), "--database", postgres_url, "--for", "1s")
 
-    (warning,) = start(*options).wait_for("prices_mixed")
-    assert (warning["level"], record.read_text()) == ("warning", "mixed\n")
+
+def assert_refused(up: Up, code: int, cause: str, kind: str | None) -> None:
+    """Check that `up` starts no process, and leaves the directory with this kind."""
+    actual_code, errors = up.wait()
+    assert (actual_code, up.events, read_kind(up.data)) == (code, [], kind)
+    assert cause in errors
+    assert "another --data directory" in errors
+
+
+def test_manifest_gets_simulated_prices_only_on_request(
+    start: Callable[..., Up], offline: tuple[str, tuple[str, ...]]
+) -> None:
+    url, options = offline
+    assert_refused(start(*options, "--feed", "auto"), 1, "no live prices from exchange", None)
+    assert start(*options, "--feed", "simulated").wait() == (0, "")
+    for feed in ("auto", url):
+        assert_refused(start(*options, "--feed", feed), 2, "holds simulated prices", "simulated")
+
+
+def test_keys_of_real_prices_sign_no_simulated_ones(
+    start: Callable[..., Up], offline: tuple[str, tuple[str, ...]]
+) -> None:
+    url, options = offline
+    assert start(*options, "--feed", url).wait() == (0, "")
+    assert_refused(start(*options, "--feed", "auto"), 1, "holds real prices", "real")
+    assert_refused(start(*options, "--feed", "simulated"), 2, "holds real prices", "real")

@@ -6,7 +6,7 @@ from typing import Final
 
 #: The arguments that follow each command.
 EXAMPLES: Final = {
-    "": "up --feed simulated",
+    "": "up --feed simulated --data data-simulated",
     "up": "--feed simulated --pairs ETH-USD,BTC-USD --data demo",
     "node": "-f manifest.yaml --config node.yaml",
     "price": "ETH-USD BTC-USD --url http://127.0.0.1:8081"

@@ -38,9 +38,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
         default="auto",
         metavar="auto|live|simulated|URL",
         help="price source: live (the configured sources), simulated (a built-in random walk) or"
-        " the URL of a Coinbase-compatible server. With auto, an existing data directory keeps its"
-        " kind of prices, and a new one gets live prices if reachable, otherwise simulated ones"
-        " (default: auto)",
+        " the URL of a Coinbase-compatible server. A data directory keeps its kind of prices, real"
+        " or simulated, and a feed of the other kind is refused. With -f, auto means live;"
+        " otherwise it follows the directory's kind, and a new one gets simulated prices if live"
+        " ones are unreachable (default: auto)",
     )
     add(
         "--data",
@@ -99,10 +100,12 @@ def make_launch_options(options: argparse.Namespace) -> LaunchOptions:
     """Return the validated launch options. Raises ProblemsError."""
     overrides = Overrides.of(options)
     overrides.read()
+    # A manifest names its sources, so only an explicit --feed replaces them.
+    feed = "live" if options.feed == "auto" and options.file is not None else options.feed
     return LaunchOptions(
         resource=read_resource(options.file) if options.file is not None else None,
         overrides=overrides,
-        feed=options.feed,
+        feed=feed,
         data=options.data,
         database=options.database,
         port=options.port,

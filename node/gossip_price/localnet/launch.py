@@ -40,7 +40,7 @@ from gossip_price.localnet.data_directory import (
 )
 from gossip_price.localnet.display import Display
 from gossip_price.localnet.feed import SOURCE_NAME
-from gossip_price.localnet.feed_choice import NoLivePricesError, choose_prices, describe_mixing
+from gossip_price.localnet.feed_choice import NoLivePricesError, WrongKindError, choose_prices
 from gossip_price.localnet.overrides import Overrides, explain_differences, find_differences
 from gossip_price.localnet.postgres import EmbeddedPostgres, EmbeddedPostgresError
 from gossip_price.localnet.price_evidence import infer_kind
@@ -133,6 +133,8 @@ class Launch:
                     self.is_stopping = True
         except (DataDirectoryError, EmbeddedPostgresError, NoLivePricesError) as error:
             raise LaunchError(str(error)) from error
+        except WrongKindError as error:
+            raise LaunchError(str(error), _EXIT_CONFIGURATION) from error
         except SettingsError as error:
             message = f"{error}\ncorrect or unset these environment variables"
             raise LaunchError(message, _EXIT_CONFIGURATION) from error
@@ -193,7 +195,7 @@ class Launch:
             url = await self._start_feed(layout, directory.network_path, configuration_error)
             source = make_coinbase_like(SOURCE_NAME, url, simulated=True)
             prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
-        record_kind(directory.path, existing, prices.kind)
+        record_kind(directory.path, prices.kind)
         self._display.show_start(
             Start(
                 network,
@@ -213,8 +215,6 @@ class Launch:
             self._display.warn("variable_ignored", notice)
         for notice in migration.notices:
             self._display.log_event("database_upgraded", f"database upgraded: {notice}")
-        if warning := describe_mixing(existing, prices.kind):
-            self._display.warn("prices_mixed", warning)
         if warning := find_storage_warning(
             directory.path, network, wanted.spec.history, has_database=self._postgres is not None
         ):

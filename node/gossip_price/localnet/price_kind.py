@@ -15,10 +15,11 @@ _BYTES_MAX: Final = 1 << 10
 
 
 class PriceKind(StrEnum):
-    """The kind of prices in a data directory. Only an explicit `--feed` produces `MIXED`."""
+    """The kind of prices in a data directory."""
 
     REAL = "real"
     SIMULATED = "simulated"
+    #: Only read from the file, where releases up to 0.7.0 wrote it. It counts as `REAL`.
     MIXED = "mixed"
     #: Nodes have run, but left neither a record nor a price. Never written to the file.
     UNKNOWN = "unknown"
@@ -35,16 +36,12 @@ def read_kind(directory: Path) -> PriceKind | None:
         raise DataDirectoryError(str(error)) from error
     except ValueError:
         raise DataDirectoryError(
-            f"{path} must contain one word: real, simulated or mixed. Correct it, or delete it to"
+            f"{path} must contain one word: real or simulated. Correct it, or delete it to"
             " have the kind inferred from the stored prices"
         ) from None
 
 
-def record_kind(directory: Path, existing: PriceKind | None, added: PriceKind) -> None:
-    """Durably record the directory's price kind after a run that signs `added` prices.
-
-    Adding a different kind to the existing one records `MIXED`. Raises DataFolderError.
-    """
-    kind = added if existing in (None, PriceKind.UNKNOWN, added) else PriceKind.MIXED
-    if kind != read_kind(directory):
+def record_kind(directory: Path, kind: PriceKind) -> None:
+    """Durably record the directory's price kind, unless it has one. Raises DataDirectoryError."""
+    if read_kind(directory) in (None, PriceKind.UNKNOWN):
         write_record(directory / KIND_FILE, kind)

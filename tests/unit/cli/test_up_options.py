@@ -243,6 +243,13 @@ def test_documented_commands_work_after_a_default_run(
         load_or_create(parse(*shlex.split(line)))
 
 
+def test_manifest_has_no_fallback_to_simulated_prices() -> None:
+    manifest = "-f", str(ROOT / "examples" / "network.yaml")
+    assert parse().feed == "auto"
+    assert parse(*manifest).feed == "live"
+    assert parse(*manifest, "--feed", "simulated").feed == "simulated"
+
+
 def test_error_names_missing_manifest() -> None:
     with pytest.raises(ProblemsError, match=r"^-f nowhere.yaml: cannot be read \(No such file"):
         parse("-f", "nowhere.yaml")

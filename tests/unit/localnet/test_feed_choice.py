@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from gossip_price.localnet.feed_choice import NoLivePricesError, choose_prices
+from gossip_price.localnet.feed_choice import NoLivePricesError, WrongKindError, choose_prices
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.price_bounds import parse_bounds
@@ -183,7 +183,23 @@ async def test_auto_keeps_simulating_although_live_prices_are_reachable(
 async def test_a_source_marked_as_simulated_counts_as_simulated(server: CannedServer) -> None:
     server.serve(PATH, PRICE)
     price = PricePart(sources=(make_coinbase_like("mine", server.url, simulated=True),))
-    prices = await choose_prices("auto", price, PAIRS, {}, PriceKind.SIMULATED)
+    prices = await choose_prices("live", price, PAIRS, {}, PriceKind.SIMULATED)
     assert (prices.kind, prices.description) == ("simulated", "SIMULATED, from mine")
-    with pytest.raises(NoLivePricesError, match="marked as simulated"):
-        await choose_prices("auto", price, PAIRS, {}, PriceKind.REAL)
+    with pytest.raises(WrongKindError, match="source mine, which is marked as simulated"):
+        await choose_prices("live", price, PAIRS, {}, PriceKind.REAL)
+
+
+@pytest.mark.parametrize("existing", [None, *PriceKind])
+@pytest.mark.parametrize("feed", ["live", "URL", "simulated"])
+async def test_directory_accepts_only_its_kind_of_feed(
+    server: CannedServer, feed: str, existing: PriceKind | None
+) -> None:
+    price = serve_source(server, PRICE)
+    choice = choose_prices(feed.replace("URL", server.url), price, PAIRS, {}, existing)
+    is_simulated = feed == "simulated"
+    if existing is None or (existing == "simulated") == is_simulated:
+        assert (await choice).kind == ("simulated" if is_simulated else "real")
+        return
+    with pytest.raises(WrongKindError, match="same keys: use another --data directory"):
+        await choice
+    assert server.heads == []

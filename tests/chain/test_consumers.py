@@ -38,7 +38,7 @@ class Oracle:
         (folder / "network.json").write_text(json.dumps(epochs))
         (folder / "key").write_text(KEY.hex())
         files = ["--key", str(folder / "key"), "--network", str(folder / "network.json")]
-        feeds = ["--feed", "ETH-USD", "--feed", "LINK-ETH"]
+        feeds = ["--feed", "ETH-USD:8", "--feed", "LINK-ETH"]
         with contextlib.redirect_stdout(io.StringIO()) as output:
             assert run(["deploy", "--chain", anvil.url, *files, *feeds]) == 0
         self.addresses = dict(line.split() for line in output.getvalue().splitlines())

@@ -20,6 +20,7 @@ from gossip_price.evm.contracts import (
     make_pull_feed_code,
 )
 from gossip_price.evm.provider import BoundedProvider
+from gossip_price.formats.price_json import make_price
 from gossip_price.parsing.pyth_feeds import PythFeed, make_pyth_feed
 from support.api.response_json import make_epochs
 from support.evm.evm_chain import use_release
@@ -59,10 +60,19 @@ class User:
             for pair, id_, decimals in self.served
         ]
         routes = {"/api/v1/epochs": make_epochs(epochs), "/hermes/v2/price_feeds": feeds}
+        routes["/api/v1/prices/latest"] = {"prices": self.list_prices()}
         if self.newest_in_file:
             routes["/api/v1/status"] = {"epoch": {"number": self.newest_in_file}}
         body = httpx.ByteStream(json.dumps(routes.get(request.url.path)).encode())
         return httpx.Response(200 if request.url.path in routes else 404, stream=body)
+
+    def list_prices(self) -> list[dict]:
+        """Return a proven price for each pair of each epoch."""
+        prices = []
+        for network in self.networks:
+            signed = network.signed(0, prices=(3000 * 10**18,) * len(network.document.pairs))
+            prices += (make_price(row, network.document) for row in network.rows(signed))
+        return prices
 
     def run(self, command: str, *options: str) -> int:
         code = run([command, "--chain", self.anvil.url, "--url", "http://node", *options])

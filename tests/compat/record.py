@@ -110,7 +110,7 @@ def record_deployment(release: SourceTree, directory: Path, target: Path) -> Non
     files = "--key", directory / "node-1/signing.key", "--network", file, "--record", target
     with serve(chain) as url:
         manifest = release.path / f"examples/{directory.name}.yaml"
-        release.run("deploy", "--chain", url, "--file", manifest, *files)
+        release.run("deploy", "--chain", url, "--file", manifest, "--feed", "ETH-USD:8", *files)
 
 
 def _set_clock(release: SourceTree, offset: str) -> SourceTree:

@@ -24,6 +24,7 @@ from gossip_price.cli.chain_options import (
     open_wallet,
 )
 from gossip_price.cli.deploy_checks import (
+    DecimalsError,
     check_options,
     check_recorded,
     check_with_nodes,
@@ -111,9 +112,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     purpose = (
         "with which to check that the network file is current and that each feed has enough"
-        " decimals for its price"
+        " decimals for its price; without a price, a Chainlink-compatible feed of 8 decimals needs"
+        " --feed PAIR:8"
     )
-    add_nodes(parser, purpose, "skip both checks")
+    add_nodes(parser, purpose, "none")
     network = parser.add_mutually_exclusive_group()
     network.add_argument(
         "--contract",
@@ -128,7 +130,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.epilog = (
         "Prints one line per contract with its name and address. Exit codes: 0 if all contracts"
-        " were deployed, 1 if a deployment failed, 2 if an option is invalid."
+        " were deployed, 1 if a deployment failed or default decimals were refused, 2 if an option"
+        " is invalid."
     )
 
 
@@ -173,18 +176,20 @@ def run(options: argparse.Namespace) -> int:
                 make_network_code(document, keeps_history=options.history), "PriceNetwork"
             )
         address = bytes.fromhex(network[2:])
-        for pair, decimals in plan.feeds:
+        for pair, decimals, _ in plan.feeds:
             create(make_feed_code(address, pair, decimals), pair)
             print(f"  {decimals} decimals", file=sys.stderr)
         if plan.pulled:
             create(make_pull_feed_code(address, document, plan.grid_s, plan.pulled), "PullFeed")
             _describe(plan)
+    except DecimalsError as error:
+        # `format_error` would hide the nodes' URLs, which are already free of credentials.
+        print(f"gossip-price deploy: {error}", file=sys.stderr)
+        return FAILED
     except (ProblemError, *REMOTE_ERRORS) as error:
         print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
-        if options.record is not None and network:
-            print("repeating the command deploys only what the record lacks", file=sys.stderr)
-        elif network and options.contract is None:
-            print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
+        if network:
+            _describe_retry(options, network)
         return FAILED
     finally:
         close_wallet(provider, wallet)
@@ -194,6 +199,14 @@ def run(options: argparse.Namespace) -> int:
         print("the record already has every requested feed", file=sys.stderr)
     _describe_trust(trusted, document, is_confirmed=is_confirmed)
     return SUCCESS
+
+
+def _describe_retry(options: argparse.Namespace, network: str) -> None:
+    """Say how to continue after a failure, now that the PriceNetwork at `network` exists."""
+    if options.record is not None:
+        print("repeating the command deploys only what the record lacks", file=sys.stderr)
+    elif options.contract is None:
+        print(f"to deploy the remaining feeds, use --contract {network}", file=sys.stderr)
 
 
 def _describe_trust(trusted: Document, active: Document, *, is_confirmed: bool) -> None:

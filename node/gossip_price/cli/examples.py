@@ -30,7 +30,7 @@ EXAMPLES: Final = {
     "backup": "eth-usd --namespace prices --output eth-usd.zip",
     "restore": "eth-usd.zip --namespace prices",
     "deploy": "--chain http://127.0.0.1:8545 --key wallet.key --network data/network.json"
-    " --feed ETH-USD",
+    " --url http://127.0.0.1:8081 --feed ETH-USD",
     "check-deployment": '--chain http://127.0.0.1:8545 --contract "$CONTRACT"'
     " --network data/network.json --url http://127.0.0.1:8081",
     "push": '--chain http://127.0.0.1:8545 --key wallet.key --contract "$CONTRACT" --dry-run',

@@ -52,3 +52,9 @@ def parse_pyth_feeds(texts: Iterable[str]) -> tuple[PythFeed, ...]:
     if not len({one.pair for one in feeds}) == len({one.id for one in feeds}) == len(feeds):
         raise ValueError("each pair and each ID at most once")
     return tuple(feeds)
+
+
+def list_pairs_with_decimals(texts: Iterable[str]) -> set[str]:
+    """Return the pairs whose entries state their decimals."""
+    matches = (_FEED.fullmatch(text.strip()) for text in texts)
+    return {match[1] for match in matches if match and match[2]}

@@ -1,4 +1,4 @@
-"""`gossip-price deploy`: failing endpoints, gas limits and the check of decimals."""
+"""`gossip-price deploy`: failing endpoints, gas limits and pull feeds."""
 
 from __future__ import annotations
 
@@ -8,14 +8,11 @@ from itertools import count
 from pathlib import Path
 from unittest.mock import Mock
 
-import httpx
 import pytest
 
 from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
-from gossip_price.cli import deploy, deploy_checks, deploy_plan, run
+from gossip_price.cli import deploy, deploy_plan, run
 from gossip_price.crypto import get_address
-from gossip_price.evm.decimals import find_loss, find_pull_fault
-from gossip_price.formats.price_json import make_price
 from gossip_price.network.bands import add_edges, name_edges
 from gossip_price.spec.parse import make_resource
 from support.evm.evm_chain import RevertedError
@@ -76,7 +73,7 @@ def test_memory_without_a_unit_is_only_a_warning(run_deploy, tmp_path, capsys) -
     manifest = tmp_path / "manifest.json"
     spec = {"nodes": {"resources": {"requests": {"memory": 512}}}}
     manifest.write_text(json.dumps(make_resource(spec)))
-    assert run_deploy(FailingChain(0), "-f", str(manifest)) == 0
+    assert run_deploy(FailingChain(0), "-f", str(manifest), "--feed", f"{PAIR}:8") == 0
     assert "requests.memory: a cluster refuses 512" in capsys.readouterr().err
 
 
@@ -111,49 +108,6 @@ class RefusingChain(FailingChain):
 def test_gas_limit_covers_a_large_estimate(run_deploy) -> None:
     assert run_deploy(chain := RefusingChain()) == 1
     assert min(chain.limits) >= 10**9
-
-
-@pytest.mark.parametrize(
-    ("price", "decimals", "effect", "suggested"),
-    [
-        (449 * 10**9, 8, "0.00000044, which is 2.00% low, and moves in steps of 2.23%", 13),
-        (449 * 10**7, 8, "reads as 0, so the feed has no price", 15),
-        (10**14 - 1, 8, "0.00009999, which is 0.01% low", 11),
-        (3000 * 10**18, 0, "3000, which is 0.00% low, and moves in steps of 0.03%", 3),
-        (1, 17, "reads as 0", 18),
-    ],
-)
-def test_suggested_decimals_avoid_the_loss(price, decimals, effect, suggested) -> None:
-    loss = find_loss(PAIR, decimals, price)
-    assert effect in loss
-    assert loss.endswith(f"--feed {PAIR}:{suggested}")
-    assert find_loss(PAIR, suggested, price) is None
-
-
-@pytest.mark.parametrize(
-    ("feed", "served", "warning"),
-    [
-        (PAIR, "0.000000449", f"2.00% low, and moves in steps of 2.23%; use --feed {PAIR}:13"),
-        (f"{PAIR}:11", "0.000000449", None),
-        (PAIR, "3000", "cannot check the price against the feed's decimals (http://node: "),
-        (PAIR, "", "(http://node: no proven price in epoch 1); 8 decimals suit"),
-        (PAIR, None, "(no --url is given); 8 decimals suit a price of at least 0.0001,"),
-        (f"{PAIR}:18", None, None),
-    ],
-)
-def test_decimals_are_checked_before_paying(run_deploy, capsys, monkeypatch, feed, served, warning):
-    (row,) = NETWORK.rows(NETWORK.signed(0, 449 * 10**9))
-    body = json.dumps({"prices": [make_price(row, NETWORK.document) | {"price": served}]}).encode()
-    transport = httpx.MockTransport(
-        lambda _: httpx.Response(200 if served else 404, stream=httpx.ByteStream(body))
-    )
-    monkeypatch.setattr(
-        deploy_checks, "make_client", lambda: httpx.AsyncClient(transport=transport)
-    )
-    nodes = () if served is None else ("--node", "http://node")
-    assert run_deploy(RefusingChain(), "--feed", feed, *nodes) == 1
-    *warnings, _failure = capsys.readouterr().err.splitlines()
-    assert [warning in line for line in warnings] == [True] * bool(warning)
 
 
 def test_invalid_node_url_is_a_usage_error(run_deploy, capsys) -> None:
@@ -215,15 +169,6 @@ def test_failure_halfway_says_how_to_continue(run_deploy, capsys, monkeypatch) -
     assert errors.endswith(f"use --contract {address}\n")
 
 
-@pytest.mark.parametrize(
-    ("price", "decimals", "suggested"),
-    [(3000 * 10**18, 18, 13), (3000 * 10**18, 14, 13), (449 * 10**9, 8, 13)],
-)
-def test_suggested_decimals_fit_pyths_price(price, decimals, suggested) -> None:
-    assert find_pull_fault(PAIR, decimals, price).endswith(f"use --pull-feed {PAIR}:{suggested}")
-    assert find_pull_fault(PAIR, suggested, price) is None
-
-
 def test_pull_feed_joins_an_existing_contract(run_deploy, capsys) -> None:
     chain = FailingChain(0)
     networks = [BANDED, BANDED.follow(start_index=1)]
@@ -256,9 +201,9 @@ def test_unsuitable_existing_contract_costs_nothing(run_deploy, capsys) -> None:
 def test_pairs_with_the_same_warning_share_it(run_deploy, capsys) -> None:
     pairs = [f"C{number}-USD" for number in range(10)]
     network = make_network(4, start=0, pairs=add_edges(pairs, pairs))
-    options = [f"--{kind}={pair}" for pair in pairs for kind in ("feed", "pull-feed")]
+    options = [f"--pull-feed={pair}" for pair in pairs]
     run_deploy(RefusingChain(), *options, networks=[network])
-    assert capsys.readouterr().err.count("warning: ") == 2
+    assert capsys.readouterr().err.count("warning: ") == 1
 
 
 class QuietChain(FailingChain):

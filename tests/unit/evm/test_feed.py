@@ -115,4 +115,4 @@ def test_reads_a_network_contract_of_version_1() -> None:
     ],
 )
 def test_default_decimals_depend_on_the_quote(option: str, decimals: int) -> None:
-    assert parse_feed(option) == (option.partition(":")[0], decimals)
+    assert parse_feed(option) == (option.partition(":")[0], decimals, ":" not in option)

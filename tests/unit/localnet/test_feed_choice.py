@@ -48,7 +48,7 @@ async def test_uses_live_prices_when_available(server: CannedServer, feed: str) 
 
 
 async def test_per_pair_limits_apply_only_to_the_configured_sources(server: CannedServer) -> None:
-    down = Source("down", server.serve("/down", make_response("", status="404 No")), ("price",))
+    down = Source("down", server.serve("/down", make_response("", status="404 No")), ("{pair}",))
     price = PricePart(sources=(*serve_source(server, PRICE).sources, down), minSources=2)
     bounds = parse_bounds({"ETH-USD": {"minSources": 1, "maxPrice": 5}})
     assert (await choose_prices("live", price, PAIRS, {}, bounds=bounds)).bounds == bounds

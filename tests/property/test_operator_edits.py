@@ -1,7 +1,7 @@
 """No order of edits, reverts, epochs, restarts, outages and market moves spreads a bad edit.
 
 The reconciler and the pricing rules are real, and the operator restarts before every step. The API
-server, the exchange and the consensus are imitated.
+server, the exchange and the consensus are imitated. No spec sets `maxRolloutChange`.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import Annotated, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import (
     AfterValidator,
@@ -29,6 +29,7 @@ from gossip_price.markets.price_bounds import BoundsSpec
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
 from gossip_price.markets.source_mapping import DerivedPairs, SecretKey, SourceValue
 from gossip_price.network.bands import add_edges
+from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     MEMBERS_MAX,
@@ -64,6 +65,10 @@ from gossip_price.spec.pods import PodPart, SpreadPart, Storage
 from gossip_price.spec.postgres import Managed, PostgresPart
 from gossip_price.spec.pushers import PUSHERS_MAX, PusherPart
 from gossip_price.spec.serving import ApiPart, ReadReplicasPart
+
+#: The default of `price.maxRolloutChange`, in basis points. The field itself has none, because the
+#: API server would write it into every resource, and a node on a host warns if the field is set.
+MAX_ROLLOUT_CHANGE_BP: Final = 500
 
 
 class DeletionPolicy(Enum):
@@ -205,10 +210,10 @@ class PricePart(Part):
     )
     max_rollout_change: Deviation | None = Field(
         default=None,
-        description="How far an edit may move a price, such as `5%`. The operator stops a rollout"
+        description="How far an edit may move a price, such as `10%`. The operator stops a rollout"
         " while an updated member is further than this from both the last signed price and the"
-        " outdated members' prices. By default, it only warns, beyond 5%. Changing this field"
-        " restarts no node.",
+        " outdated members' prices. Changing this field restarts no node. Defaults to"
+        f" `{format_basis_points(MAX_ROLLOUT_CHANGE_BP)}`.",
     )
 
 

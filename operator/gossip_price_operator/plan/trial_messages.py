@@ -1,4 +1,4 @@
-"""The waits and warnings with which `trial` explains its judgement of a rollout."""
+"""The waits with which `trial` explains its judgement of a rollout."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ from collections.abc import Collection, Mapping, Sequence
 from decimal import Context, Decimal
 from typing import Final
 
+from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause, format_nodes, make_printable
-from gossip_price_operator.model.values import PRICE_MOVED, ROLLOUT_STOPPED, PriceStop, Wait
+from gossip_price_operator.model.values import ROLLOUT_STOPPED, PriceStop, Wait
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.price_check import Gap
 from gossip_price_operator.plan.results import Results
@@ -66,11 +67,6 @@ def make_crash_stop(results: Results, node: int) -> Wait:
     return _make_stop(results, finding, [_WAIT], workload.cause)
 
 
-def make_doubt_stop(results: Results, gaps: Sequence[Gap]) -> Wait:
-    """Describe why an edit that lacks a pair does not replace failed sources, without a limit."""
-    return _make_stop(results, f"{_format_gaps(gaps)}; the edit also lacks a pair", [_WAIT])
-
-
 def make_lasting_stop(results: Results, nodes: Collection[int]) -> Wait:
     """Describe a stop whose cause is hidden, for example while the broken member restarts."""
     finding = f"{format_nodes(nodes)} failed after the edit, and no recovery has been confirmed"
@@ -98,25 +94,17 @@ def _format_remedy(results: Results, choices: Sequence[str]) -> str:
 
 
 def make_price_stop(results: Results, gaps: Sequence[Gap]) -> PriceStop:
-    """Describe the gaps that exceed the spec's limit."""
+    """Describe the gaps that exceed the limit."""
     desired = results.desired
+    limit = f"spec.price.maxRolloutChange ({format_basis_points(desired.change_max_bp)})"
     message = (
-        f"{_format_gaps(gaps)}; this exceeds spec.price.maxRolloutChange, so the rollout has"
-        f" stopped before {format_nodes(results.outdated)}; remedy: revert or correct the edit,"
-        " wait a round if the market has moved, or remove a pair that has been delisted; if the"
-        " new price is right, commit the following annotation if you deploy from Git, or else"
-        f" continue with {_format_override(desired)}"
+        f"{_format_gaps(gaps)}; this exceeds {limit}, so the rollout has stopped before"
+        f" {format_nodes(results.outdated)}; remedy: revert or correct the edit, wait a round if"
+        " the market has moved, or remove a pair that has been delisted; if the new price is"
+        " right, commit the following annotation if you deploy from Git, or else continue with"
+        f" {_format_override(desired)}"
     )
     return PriceStop(message=message, rollout_id=desired.rollout_id, pair=gaps[0].pair)
-
-
-def make_price_warning(gaps: Sequence[Gap]) -> Wait:
-    """Describe gaps for which the spec has no limit."""
-    message = (
-        f"{_format_gaps(gaps)}; this does not stop the rollout, so revert the edit now if it is"
-        " wrong; set spec.price.maxRolloutChange to stop such an edit at the first member"
-    )
-    return Wait(PRICE_MOVED, message)
 
 
 def _format_gaps(gaps: Sequence[Gap]) -> str:

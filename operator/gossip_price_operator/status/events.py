@@ -28,13 +28,7 @@ from gossip_price.spec.parse import (
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_time
-from gossip_price_operator.model.values import (
-    PRICE_MOVED,
-    ROLLOUT_STOPPED,
-    RULES_PENDING,
-    Manifest,
-    Plan,
-)
+from gossip_price_operator.model.values import ROLLOUT_STOPPED, RULES_PENDING, Manifest, Plan
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
 from gossip_price_operator.status.degraded import (
@@ -73,9 +67,7 @@ _REASON_MATTERS: Final = ("Stalled", "Degraded", PUSHERS_READY, REPLICAS_READY)
 #: Reasons that indicate normal progress and so produce no Warning event.
 _PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating"})
 #: Reasons of Reconciling for which a node is expected to be unready.
-_NODE_CHANGES: Final = frozenset(
-    {"RollingOut", "RollingWithoutSpare", "NewNodesNotReady", PRICE_MOVED}
-)
+_NODE_CHANGES: Final = frozenset({"RollingOut", "RollingWithoutSpare", "NewNodesNotReady"})
 
 
 @dataclass(frozen=True)
@@ -146,17 +138,6 @@ def make_rule_events(
         yield _make_event(
             resource, _EventData(reason, message, since, format_time(now), is_warning=True)
         )
-
-
-def make_price_events(
-    resource: Manifest, plan: Plan, rollout_id: str, now: int
-) -> Iterator[Manifest]:
-    """Yield the Event for a rollout that moves a price and goes on. It has one name per rollout."""
-    for wait in plan.waits:
-        if wait.reason == PRICE_MOVED:
-            since = f"{resource['metadata']['generation']} {rollout_id}"
-            event = _EventData(wait.reason, wait.message, since, format_time(now), is_warning=True)
-            yield _make_event(resource, event)
 
 
 def _find_events(

@@ -46,6 +46,8 @@ class FaultyCluster(MarketCluster):
         #: The names of the sources that fail, and the pairs that every source has dropped.
         self.failed_vendors = set()
         self.delisted = set()
+        #: The pairs for which an image gives no price, whatever its settings.
+        self.unpriced_by_image = {}
         #: The nodes that reach no source, are restarting, have no volume, and need `MORE_MEMORY`.
         self.blocked = set()
         self.restarting = set()
@@ -87,6 +89,8 @@ class FaultyCluster(MarketCluster):
         super().query(number)
         fails = number in self.blocked or self.get_vendor(number) in self.failed_vendors
         self.faults[number] = set(PAIRS if fails else self.delisted)
+        image = self.get_pod(number)["containers"][0]["image"]
+        self.faults[number].update(self.unpriced_by_image.get(image, ()))
         self._queried_at[number] = self.now_s
 
     def settle(self):
@@ -138,9 +142,8 @@ class FaultyCluster(MarketCluster):
         return self.unsigned
 
 
-async def start(spec=GOOD, limit="5%", **more):
-    price = spec["price"] | ({"maxRolloutChange": limit} if limit else {})
-    cluster = FaultyCluster({**spec, "price": price, **more})
+async def start(spec=GOOD, **more):
+    cluster = FaultyCluster({**spec, **more})
     await cluster.start()
     cluster.run_round()
     return cluster

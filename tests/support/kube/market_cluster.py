@@ -86,7 +86,7 @@ class MarketCluster(PricingCluster):
         self.settle()
 
 
-async def start(spec=GOOD, limit="5%", **more):
+async def start(spec=GOOD, limit=None, **more):
     price = spec["price"] | ({"maxRolloutChange": limit} if limit else {})
     cluster = MarketCluster({**spec, "price": price, **more})
     await cluster.start()

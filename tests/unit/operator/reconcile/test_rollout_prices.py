@@ -50,28 +50,45 @@ async def test_wrong_price_stops_at_one_member_and_its_revert_replaces_that_one(
 
 @pytest.mark.parametrize(
     ("limit", "scale", "count"),
-    [("5%", "1.05", 4), ("5%", "1.0501", 1), ("100%", "0.5", 4), ("100%", "0.49", 1)],
+    [(None, "1.05", 4), (None, "1.0501", 1), ("100%", "0.5", 4), ("100%", "0.49", 1)],
 )
 async def test_limit_is_on_the_ratio_of_the_higher_price_to_the_lower(limit, scale, count):
     cluster = await start(limit=limit)
     cluster.edit(make_edit(scale=scale))
     await cluster.run(5)
     assert cluster.restarts == ONE_BY_ONE[:count]
+    is_named = f"maxRolloutChange ({limit or '5%'})" in cluster.conditions["Stalled"]["message"]
+    assert is_named == (count == 1)
 
 
-async def test_without_a_limit_the_rollout_goes_on_with_one_warning():
-    cluster = await start(limit=None)
-    cluster.edit(NAMESAKE)
+async def test_unfinished_rollout_stops_where_it_is_once_it_exceeds_the_limit():
+    cluster = await start(limit="50%", nodes={"count": 7})
+    cluster.edit(make_edit(scale="1.2"))
     await cluster.run(2)
-    (warning,) = cluster.list_events("PriceMoved")
-    assert warning.startswith("node 0 observes SOL-USD at 1, but the last signed price is 150")
-    assert cluster.conditions["Reconciling"]["message"].startswith(warning)
+    del cluster.server.objects[k.NETWORK, "eth"]["spec"]["price"]["maxRolloutChange"]
+    assert (await cluster.run(3)).is_stalled
+    assert cluster.restarts == [[0], [1]]
+    cluster.edit(GOOD)
     assert (await cluster.run(4)).is_ready
-    assert (cluster.restarts, cluster.list_events("PriceMoved")) == (ONE_BY_ONE, [warning])
+    assert cluster.restarts == [[0], [1], [0, 1]]
+
+
+async def test_operator_that_reaches_no_node_updates_only_one_without_the_override():
+    cluster = await start()
+    cluster.silent = {0, 1, 2, 3}
+    cluster.edit(CENTS)
+    await cluster.run(4, 600)
+    assert cluster.restarts == [[0]]
+    message = cluster.conditions["Reconciling"]["message"]
+    assert "after a report of prices from node 0; to continue without one, run kubectl" in message
+    name, _, value = message.partition("pn/eth ")[2].split()[0].rstrip(";").partition("=")
+    cluster.server.objects[k.NETWORK, "eth"]["metadata"]["annotations"] = {name: value}
+    await cluster.run(4)
+    assert cluster.restarts == ONE_BY_ONE
 
 
 async def test_changing_the_limit_restarts_no_node_and_starts_no_epoch():
-    cluster = await start(limit=None)
+    cluster = await start()
     for limit in ("5%", 2000):
         cluster.edit(price={"maxRolloutChange": limit})
         assert (await cluster.run(1)).is_ready

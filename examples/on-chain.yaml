@@ -19,7 +19,6 @@ spec:
     - CRVUSD-USD
   price:
     minSources: 2
-    maxRolloutChange: 5% # an edit that moves a price further stops at the first member
     derived:
       WSTETH-USD: [WSTETH-STETH, STETH-USD]
       RETH-USD: [RETH-ETH, ETH-USD]

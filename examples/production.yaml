@@ -24,7 +24,6 @@ spec:
       - name: kucoin
     minSources: 4 # a majority, so that a few sources cannot set a price during an outage
     maxDeviation: 5% # members disagree in a crash; see docs/run/sources.md#in-a-crash
-    maxRolloutChange: 5% # an edit that moves a price further stops at the first member
   nodes:
     count: 4
   history:

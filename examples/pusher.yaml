@@ -6,8 +6,6 @@ metadata:
   name: eth-usd
 spec:
   pairs: [ETH-USD]
-  price:
-    maxRolloutChange: 5% # an edit that moves a price further stops at the first member
   pushers:
     - name: base
       contract: "0x5FbDB2315678afecb367f032d93F642f64180aa3" # printed by gossip-price deploy

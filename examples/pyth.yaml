@@ -11,7 +11,6 @@ spec:
     interval: 5s # Pyth's pusher exits after 30 s without a new price
     minSources: 4
     maxDeviation: 5% # in a crash, members agree on the edges less closely than on the price
-    maxRolloutChange: 5% # an edit that moves a price further stops at the first member
     sources: # five or more, so that one faulty source cannot widen the band
       - name: coinbase-exchange
       - name: kraken

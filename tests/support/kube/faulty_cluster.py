@@ -142,8 +142,9 @@ class FaultyCluster(MarketCluster):
         return self.unsigned
 
 
-async def start(spec=GOOD, **more):
-    cluster = FaultyCluster({**spec, **more})
+async def start(spec=GOOD, limit=None, **more):
+    price = spec["price"] | ({"maxRolloutChange": limit} if limit else {})
+    cluster = FaultyCluster({**spec, "price": price, **more})
     await cluster.start()
     cluster.run_round()
     return cluster

@@ -1090,10 +1090,10 @@ spec:
                     anyOf:
                     - type: integer
                     - type: string
-                    description: How far an edit may move a price, such as `5%`. The operator stops a
+                    description: How far an edit may move a price, such as `10%`. The operator stops a
                       rollout while an updated member is further than this from both the last signed price
-                      and the outdated members' prices. By default, it only warns, beyond 5%. Changing
-                      this field restarts no node.
+                      and the outdated members' prices. Changing this field restarts no node. Defaults
+                      to `5%`.
                     pattern: ^[0-9]{1,3}(\.[0-9]{1,2})?%$
                     minimum: 1
                     maximum: 10000

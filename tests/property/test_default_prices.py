@@ -6,11 +6,12 @@ DEFAULT_SEEDS=N runs more seeds.
 from __future__ import annotations
 
 import os
+import re
 from collections import Counter
 
 import pytest
 
-from support.sources.generated_manifests import MISTAKES, Case
+from support.sources.generated_manifests import CRASH, LIQUIDITY, MISTAKES, Case
 
 SEEDS = int(os.environ.get("DEFAULT_SEEDS", "160"))
 LIVE = ("right", "wrong")
@@ -43,6 +44,9 @@ def check_mistake(case):
     mistaken = case.observe()
     assert "wrong" not in {seen.verdict for seen in mistaken}
     assert MISTAKES[case.mistake] in mistaken[-1].explanation
+    if case.mistake == "pool without a floor":
+        floor = int(re.findall(r'minLiquidity: "(\d+)"', mistaken[CRASH].explanation)[0])
+        assert floor == LIQUIDITY // 2, "a swap must not lower the suggestion"
     for seen in case.observe(is_corrected=True):
         assert seen.verdict != "wrong"
         states = list(seen.states.values())

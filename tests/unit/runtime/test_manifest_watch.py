@@ -201,6 +201,14 @@ async def test_invalid_manifest_observes_nothing_if_all_pairs_are_new(member):
     assert await member.observe(START + 60) == [0]
 
 
+async def test_invalid_manifest_does_not_admit_a_pair_without_rules(member):
+    member.chain = BOTH
+    member.start()
+    member.path.write_text("spec: [")
+    assert await member.observe(START + 60) == [1, 0]
+    assert member.watch.is_invalid
+
+
 async def test_released_unit_says_that_it_needs_a_restart(member):
     member.start(CREDENTIALS_DIRECTORY=str(member.path.parent))
     member.chain = BOTH

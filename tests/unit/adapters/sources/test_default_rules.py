@@ -160,3 +160,29 @@ def test_never_reaches_the_nodes(source):
     assert format_source(parse_source(written)) == written
     with pytest.raises(ValueError, match="1s to 45d, such as 90s, 2h or 4d, or never"):
         parse_source(source | {"staleAfter": "off"})
+
+
+async def test_named_source_that_gives_no_quote_still_counts(monkeypatch):
+    servers = Exchanges(monkeypatch)
+    servers.reply = lambda _url: {PAIR: 1, "ACME": 1}
+    listed = {"name": "x", "url": "https://x/?ids={pairs}", "each": "{base}", "path": ["{base}"]}
+    limits = {pair: {"sources": ["a", "x"]} for pair in (PAIR, "BETA-EUR")}
+    node = servers.start_node(make_table("a"), listed, bounds=parse_bounds(limits))
+    seen, _ = await node.observe(list(limits), 20)
+    assert seen.detail.startswith("1 of 2 required sources (x: wrong_pair: it names no currency")
+
+
+async def test_market_that_was_always_below_min_volume_does_not_count(monkeypatch):
+    servers = Exchanges(monkeypatch)
+    servers.reply = lambda url: {PAIR: 1, "volume": 99 if url.host == "a" else 1}
+    sources = [make_table(name, volumePath=["volume"]) for name in "ab"]
+    node = servers.start_node(*sources, bounds=parse_bounds({PAIR: {"minVolume": 9}}))
+    assert (await node.observe([PAIR], 20))[0].sources == ("a",)
+
+
+async def test_source_that_a_token_omits_does_not_price_the_other_pair(monkeypatch):
+    servers = Exchanges(monkeypatch)
+    servers.reply = lambda _url: {PAIR: 1}
+    bounds = parse_bounds({PAIR: {"sources": ["x"]}})
+    node = servers.start_node(*map(make_fixed, "xy"), bounds=bounds)
+    assert [one.price for one in await node.observe([PAIR, "BETA-USD"], 20)] == [ONE, 0]

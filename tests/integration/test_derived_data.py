@@ -103,6 +103,7 @@ async def call(capsys, *arguments):
 
 
 async def verify(url, capsys, *options):
+    options = (*options, "--trust", NETWORK.document.hash.hex())
     code, out = await call(capsys, "verify", "--database", url, "--json", "--jobs=1", *options)
     return code, json.loads(out)
 

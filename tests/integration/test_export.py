@@ -138,7 +138,7 @@ async def test_forged_epoch_is_not_exported(source, tmp_path, sql, capsys):
     path = tmp_path / "prices.csv"
     assert await export(path, *source) == 2
     assert await export(path, *source, *TRUST, "--skip-invalid") == 0
-    assert await verify(capsys, path) == PROVEN
+    assert await verify(capsys, path, *TRUST) == PROVEN
 
 
 async def test_verify_checks_a_packed_report_once(source, sql, capsys, monkeypatch):

@@ -162,7 +162,9 @@ def test_prices_proven_during_database_outage_are_stored_afterwards(
         rows = read_rows(url)
         for pair in ("BTC-USD", "ETH-USD"):
             assert settled <= {row["round"] for row in rows if row["pair"] == pair}
-        proof = run_command("verify", "--database", url, "--json")
+        proof = run_command(
+            "verify", "--database", url, "--network", str(place / "data/network.json")
+        )
         assert proof.returncode == 0, proof.stdout + proof.stderr
     finally:
         server.stop()

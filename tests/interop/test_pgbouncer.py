@@ -16,7 +16,7 @@ import asyncpg
 import httpx
 import pytest
 
-from compat.format1.recorded import STORED_ROWS, restore_database
+from compat.format1.recorded import EPOCH_2, STORED_ROWS, restore_database
 from gossip_price.adapters.postgres import audit
 from gossip_price.adapters.postgres.connection import open_connection
 from gossip_price.adapters.postgres.insert import format_time
@@ -169,7 +169,10 @@ async def test_commands_routes_and_audit_read_both_tiers(pooled_url: str, place:
         assert len((await get("/api/v1/pairs"))["pairs"]) == 2
         assert (await get("/api/v1/candles?pair=ETH-USD&resolution=1d"))["candles"]
         assert (await get(f"{UDF}history?symbol=ETH-USD&resolution=60&{period}"))["s"] == "ok"
-        assert json.loads(run("verify", pooled_url, "--json"))["rows"] == len(ROWS)
+        trust = NETWORK.document.hash.hex()
+        assert json.loads(run("verify", pooled_url, "--json", "--trust", trust))["rows"] == len(
+            ROWS
+        )
         run("export", pooled_url, str(place / "prices.csv"))
     assert (place / "prices.csv").read_text().count("-USD,") == len(ROWS)
     assert await list_prepared_statements(pooled_url) == []
@@ -178,7 +181,9 @@ async def test_commands_routes_and_audit_read_both_tiers(pooled_url: str, place:
 async def test_format1_database_is_migrated_and_verified(pooled_url: str, empty_url: str) -> None:
     await restore_database(empty_url)
     assert "upgraded the schema" in run("migrate", pooled_url)
-    assert json.loads(run("verify", pooled_url, "--json"))["rows"] == STORED_ROWS
+    assert (
+        json.loads(run("verify", pooled_url, "--json", "--trust", EPOCH_2))["rows"] == STORED_ROWS
+    )
     assert await list_prepared_statements(pooled_url) == []
 
 

@@ -45,11 +45,13 @@ async def test_every_row_is_kept_unchanged(database, empty_url):
 async def test_rows_verify_before_and_after_the_migration(database, empty_url, capsys):
     await database.execute(MOVE_SIGNATURE)
     for _ in range(2):
-        for trust in ((), ("--network", NETWORK), ("--trust", EPOCH_2)):
+        for trust in (("--network", NETWORK), ("--trust", EPOCH_2)):
             assert await verify(capsys, "--database", empty_url, *trust) == (0, STORED_ROWS, set())
+        assert await verify(capsys, "--database", empty_url) == (2, STORED_ROWS, set())
         await migrate(empty_url)
     newest = await database.fetchval("SELECT to_timestamp(max(round)) FROM all_prices")
-    assert await verify(capsys, "--database", empty_url, "--since", newest) == (0, 2, set())
+    options = ("--since", newest, "--network", NETWORK)
+    assert await verify(capsys, "--database", empty_url, *options) == (0, 2, set())
 
 
 @pytest.mark.slow

@@ -19,7 +19,7 @@ SUCCESSOR = read_network(NETWORK).epochs[0].hash.hex()
     "trust", [(), ("--network", NETWORK), ("--trust", EPOCH_2), ("--trust", SUCCESSOR)]
 )
 async def test_an_exported_page_verifies(trust, capsys):
-    assert await verify(capsys, PRICES, *trust) == (0, STORED_ROWS, set())
+    assert await verify(capsys, PRICES, *trust) == (0 if trust else 2, STORED_ROWS, set())
 
 
 @pytest.mark.parametrize("trusted", [EPOCH_1, "0x" + "11" * 32])

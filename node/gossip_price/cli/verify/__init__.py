@@ -41,7 +41,7 @@ _NO_INPUT: Final = (
 def configure(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     parser.usage = (
-        "%(prog)s (FILE | - | --database URL) [--trust HASH | --network FILE]"
+        "%(prog)s (FILE | - | --database URL) (--trust HASH | --network FILE)"
         " [--epochs FILE] [--current] [--max-age DURATION] [--since TIME] [--all] [--json]"
         " [--jobs N]"
     )
@@ -90,8 +90,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     add_jobs_option(parser)
     parser.epilog = (
-        "Without --trust or --network, the list of members comes from the same input as the prices,"
-        " so a forgery of both would pass. A price is undecided if data needed to check it, such as"
+        "A price is undecided without --trust or --network, or if data needed to check it, such as"
         " its epoch, is missing. Exit codes: 0 all prices are proven, or the history is empty; 1 a"
         " price is invalid or, with --current, not current, or a database's derived data (candles"
         " and indexes) is wrong; 2 the check could not run, or a price is undecided."
@@ -105,7 +104,12 @@ def run(options: argparse.Namespace) -> int:
     """
     is_current = options.current or options.max_age is not None
     current = Current(options.max_age, bool(options.epochs)) if is_current else None
-    check = Check(stop_early=not (options.all or options.json), quiet=options.json, current=current)
+    check = Check(
+        stop_early=not (options.all or options.json),
+        quiet=options.json,
+        has_trust=_has_trust(options),
+        current=current,
+    )
     try:
         with exiting_cleanly(), needing_reader():
             _check(options, check)
@@ -126,12 +130,16 @@ def run(options: argparse.Namespace) -> int:
     return UNDECIDED
 
 
+def _has_trust(options: argparse.Namespace) -> bool:
+    return options.trust is not None or options.network is not None
+
+
 def _check_current_options(options: argparse.Namespace) -> None:
     if options.database is not None:
         raise UncheckableError(f"a database {HISTORY_ONLY}")
     if options.since is not None:
         raise UncheckableError("--since would skip the old prices that --current refuses; omit it")
-    if options.trust is None and options.network is None:
+    if not _has_trust(options):
         raise UncheckableError(
             "--current needs --trust HASH or --network FILE, because anyone can sign a recent price"
             " under an epoch of their own"

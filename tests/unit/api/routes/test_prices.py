@@ -327,7 +327,7 @@ async def test_verify_command_accepts_price_page(
     node.settle(*REPORTS)
     export = tmp_path / "prices.json"
     export.write_bytes((await client.get(URL)).content)
-    assert check(export) == verify.PROVEN
+    assert check(export, "--trust", NETWORK.document.hash.hex()) == verify.PROVEN
     assert "12 rows" in capsys.readouterr().out
 
 

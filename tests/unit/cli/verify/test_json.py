@@ -26,6 +26,7 @@ from support.protocol.networks import SampleNetwork, make_network
 
 NETWORK = make_network(4, pairs=("BTC-USD", "ETH-USD"))
 ROWS = NETWORK.many_rows(2)
+TRUST = ("--trust", NETWORK.document.hash.hex())
 
 
 def show(index: int, **changes: Any) -> dict[str, Any]:
@@ -59,7 +60,7 @@ def verify(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) 
 
 @pytest.mark.parametrize("shape", SHAPES)
 def test_api_output_is_proven(verify: Any, shape: str) -> None:
-    code, output = verify(SHAPES[shape](FIRST))
+    code, output = verify(SHAPES[shape](FIRST), *TRUST)
     assert code == PROVEN
     assert "all proven" in output
 
@@ -90,12 +91,12 @@ def test_tampered_price_is_not_proven(
 
 def test_ignores_unsigned_fields(verify: Any) -> None:
     changed = show(0, observed="?", local=None, state=7, more={})
-    assert verify(json.dumps(changed))[0] == PROVEN
+    assert verify(json.dumps(changed), *TRUST)[0] == PROVEN
 
 
 def test_accepts_equivalent_timestamp_formats(verify: Any) -> None:
     moment = FIRST["time"].replace("Z", ".000+00:00")
-    assert verify(json.dumps(show(0, time=moment)))[0] == PROVEN
+    assert verify(json.dumps(show(0, time=moment)), *TRUST)[0] == PROVEN
 
 
 def follow(network: SampleNetwork, keys: str) -> SampleNetwork:
@@ -188,11 +189,17 @@ def test_undecided_price_names_missing_data_and_the_fix(
     )
 
 
-def test_price_without_trust_is_proven_relative_to_its_own_document(verify: Any) -> None:
-    code, output = verify(TODAY)
-    assert code == PROVEN
-    assert "checked only against the supplied epochs" in output
-    assert get_hash(5) in output
+@pytest.mark.parametrize("shape", SHAPES)
+def test_valid_price_without_trust_is_undecided(verify: Any, shape: str) -> None:
+    text = SHAPES[shape](FIRST)
+    code, output = verify(text)
+    assert code == UNDECIDED
+    assert "NOT DECIDED" in output
+    assert "--trust HASH" in output
+    assert "proven" not in output
+    assert NETWORK.document.hash.hex() not in output, "a forger's hash must not be offered"
+    code, output = verify(text, "--json")
+    assert (code, json.loads(output)["proven"]) == (UNDECIDED, None)
 
 
 def test_price_without_document_needs_network_option(verify: Any, tmp_path: Path) -> None:

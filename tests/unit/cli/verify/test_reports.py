@@ -174,7 +174,8 @@ def test_only_incomplete_reports_start_workers(is_whole, tmp_path, capsys, monke
     monkeypatch.setattr(files, "BATCH_ROWS", 11)
     monkeypatch.setattr(workers, "INLINE_BATCHES", 3)
     before = os.times().children_user
-    assert verify(capsys, path, "--jobs", "2") == (0, len(rows), set())
+    trust = ("--trust", network.document.hash.hex())
+    assert verify(capsys, path, "--jobs", "2", *trust) == (0, len(rows), set())
     assert (os.times().children_user == before) == is_whole
 
 

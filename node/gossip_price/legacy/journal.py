@@ -10,8 +10,8 @@ import msgspec
 
 from gossip_price.core.events import RestoredState
 from gossip_price.legacy.documents import Format1Document
-from gossip_price.legacy.prices import Format1Report
-from gossip_price.proofs.proof import Signatures
+from gossip_price.legacy.prices import Format1Price, Format1Report, verify_format1
+from gossip_price.proofs.proof import Signatures, UnprovenError
 
 #: Statements that free the table and index names that format 2 uses.
 SET_ASIDE: Final = (
@@ -68,18 +68,20 @@ def read_pending(
     """Return the next batch by id. None marks a damaged report, or one of an unknown epoch."""
     if not _has_format1(connection):
         return {}
-    members = {document.hash: document.members for document in documents}
+    by_hash = {document.hash: document for document in documents}
     batch: dict[bytes, PendingReport | None] = {}
     for id_, entry, last_signed_ms, sources, spread_bp in connection.execute(_PENDING, (after,)):
         try:
             report, signed = _ENTRY.decode(entry)
+            document = by_hash[report.epoch]
             signatures = [
-                (members[report.epoch][index].address, "0x" + signature.hex())
+                (document.members[index].address, "0x" + signature.hex())
                 for index, signature in sorted(signed)
             ]
+            verify_format1(Format1Price(id_, report, signatures, {}), document)
             names = msgspec.msgpack.decode(sources, type=list[str])
             batch[id_] = PendingReport(id_, report, signatures, last_signed_ms, names, spread_bp)
-        except (msgspec.MsgspecError, LookupError):
+        except (msgspec.MsgspecError, LookupError, ValueError, UnprovenError):
             batch[id_] = None
     return batch
 

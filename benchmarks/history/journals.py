@@ -33,7 +33,7 @@ def write_journal(
     journal = SqliteJournal(
         node.journal,
         address=parse_address(node.member.address),
-        network_id=EpochChain((history.document,)).network_id,
+        chain=EpochChain((history.document,)),
         now_ms=history.document.start * 1000,
         max_bytes=max_bytes,
     )

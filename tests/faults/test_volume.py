@@ -24,6 +24,7 @@ from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import read_key
 from gossip_price.core.events import Record, StoredRecord
 from gossip_price.localnet.postgres import EmbeddedPostgres
+from gossip_price.network.epochs import EpochChain
 from gossip_price.network.transports import TransportChoice
 from gossip_price.proofs.types import Now, ProvenRecord
 from support.protocol.crafted import pack
@@ -67,7 +68,7 @@ def write_journal(network: RealNetwork, node: int, records: Sequence[Record]) ->
     journal = SqliteJournal(
         network.journals[node],
         address=document.addresses[node],
-        network_id=bytes.fromhex(document.network_id.removeprefix("0x")),
+        chain=EpochChain([document]),
         now_ms=document.start * 1000,
     )
     journal.write(records)

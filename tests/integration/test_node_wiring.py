@@ -96,7 +96,7 @@ def write_journal(path, network, records):
     journal = SqliteJournal(
         path,
         address=network.document.addresses[0],
-        network_id=EpochChain([network.document]).network_id,
+        chain=EpochChain([network.document]),
         now_ms=network.document.start * 1000,
     )
     journal.write(records)
@@ -112,6 +112,34 @@ def test_a_member_without_a_database_reports_no_backlog_after_a_restart(nodes):
         metrics = member.wait_for("/metrics")
     assert read_metric(metrics, "unstored_oldest_age_seconds") == 0
     assert read_metric(metrics, "unstored_reports") == 0
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+async def test_damaged_report_is_dropped_and_the_others_are_served_and_stored(
+    nodes, postgres_url, sql, is_stored
+):
+    _, member, settings = nodes
+    first = int(time.time()) - 3_600 - START
+    records = [NETWORK.record(NETWORK.signed(first + n, PRICE + n)) for n in range(3)]
+    rows = [row for record in records for row in NETWORK.rows(record.signed)]
+    stored = [StoredRecord(record.id) for record in records if is_stored]
+    await store_rows(postgres_url, [NETWORK.document], rows[: len(stored)])
+    path = member.log.with_name("journal.sqlite")
+    write_journal(path, NETWORK, [*records, *stored])
+    prices = records[1].signed.prices
+    path.write_bytes(path.read_bytes().replace(prices, bytes([prices[0] ^ 1]) + prices[1:]))
+    # The database has its own copy of a stored report.
+    expected = {f"0x{row.id.hex()}" for row in (rows if is_stored else rows[::2])}
+
+    def has_expected(got):
+        return {price["id"] for price in got.json().get("prices", ())} == expected
+
+    with member.run(**settings, GP_DATABASEURL=postgres_url):
+        member.wait_for("/api/v1/prices", has_expected)
+        async with asyncio.timeout(DEADLINE_S):
+            while {id_ for (id_,) in await sql.fetch("SELECT id FROM prices")} != expected:  # noqa: ASYNC110  # polls
+                await asyncio.sleep(0.1)
+    assert member.log.read_text().count("report_damaged") == 1
 
 
 async def test_export_of_old_history_warns_only_of_rounds_that_the_member_missed(

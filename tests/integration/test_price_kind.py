@@ -9,13 +9,13 @@ from decimal import Decimal
 
 import pytest
 
-from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.localnet.data_directory import DataDirectoryError, Identity, LocalNetwork
 from gossip_price.localnet.feed import Walk, make_feed_server
 from gossip_price.localnet.price_evidence import infer_kind
 from gossip_price.localnet.price_kind import PriceKind, read_kind, record_kind
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.network.document import NetworkFile
+from support.journal.journal_cases import open_journal
 from support.protocol.networks import make_network
 from support.sources.price_observer import observe_all
 
@@ -59,7 +59,7 @@ async def test_stored_prices_are_compared_with_the_feed(network, postgres_url, s
 )
 async def test_journals_are_evidence_if_the_database_is_new(network, empty_url, prices, kind):
     path = network.nodes[0].journal
-    with closing(SqliteJournal(path, address=bytes(20), network_id=bytes(32), now_ms=0)) as journal:
+    with closing(open_journal(path)) as journal:
         for index, price in enumerate(prices):
             journal.write([NETWORK.record(NETWORK.signed(index, int(price * 10**18)))])
     assert await infer_kind(network, empty_url) == kind
@@ -88,7 +88,7 @@ async def test_prices_observed_from_the_feed_are_inferred_as_simulated(network, 
     feed = make_feed_server("127.0.0.1:0", Walk(), lambda: seconds[-1])
     await feed.start()
     path = network.nodes[0].journal
-    with closing(SqliteJournal(path, address=bytes(20), network_id=bytes(32), now_ms=0)) as journal:
+    with closing(open_journal(path)) as journal:
         for index in range(8):
             early, late = [await observe(sample.round(index) + delay) for delay in (0, index % 4)]
             medians = tuple((one + other) // 2 for one, other in zip(early, late, strict=True))

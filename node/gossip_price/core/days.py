@@ -119,6 +119,17 @@ class ProvenDays:
             self._hashes.pop(round_ // HOUR_S, None)
             self._encoded = None
 
+    def remove(self, round_: int, id_: bytes) -> None:
+        """Remove a report that this node no longer has, if it is listed."""
+        hour = round_ // HOUR_S
+        keys = self._hours.get(hour, KeyList())
+        kept = KeyList(key for key in keys if key[1] != id_)
+        if len(kept) < len(keys):
+            self._hours[hour] = kept
+            self._ids.remove(id_)
+            self._hashes.pop(hour, None)
+            self._encoded = None
+
     def close(self, document: Document, wall_s: int) -> None:
         """Advance the cut to the wall time `wall_s` and drop days that are too old.
 

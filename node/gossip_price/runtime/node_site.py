@@ -200,6 +200,10 @@ class NodeSite:
         self._status.restore(search.prices.values())
         self._summaries.restore(search.prices.values())
 
+    def take_dropped(self, round_: int) -> None:
+        """Serve a round from the database, because the journal has dropped its damaged report."""
+        self._archive.gaps.take_dropped(round_)
+
     def poll(self) -> None:
         """Follow presence and the clock, which change without a diagnostic event.
 

@@ -17,6 +17,7 @@ from gossip_price.adapters.postgres.migrate import migrate
 from gossip_price.adapters.signer import LocalSigner
 from gossip_price.core.events import UNKNOWN_VOTE, Backdate
 from gossip_price.legacy.journal import Format1Pruner, read_pending, resume
+from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import JournalError
 
 FORMAT1 = read_network(NETWORK).format1
@@ -24,9 +25,9 @@ FORMAT1 = read_network(NETWORK).format1
 
 def open_journal(data, owner="node-1"):
     address = LocalSigner(read_key(data / owner / "signing.key")).address
-    network_id = bytes.fromhex(FORMAT1[0].network_id[2:])
+    chain = EpochChain([FORMAT1[-1].successor])
     path = data / "node-1/journal.sqlite"
-    return closing(SqliteJournal(path, address=address, network_id=network_id, now_ms=0))
+    return closing(SqliteJournal(path, address=address, chain=chain, now_ms=0))
 
 
 def query(data, *statements):
@@ -118,3 +119,19 @@ def test_rounds_with_a_format_1_vote_stay_refused_if_the_cutoff_is_lowered(data)
         assert {journal.read_vote(round_) for (round_,) in voted} == {UNKNOWN_VOTE}
         assert journal.load().pruned_before == voted[-1][0] + 1
         assert journal.read_vote(voted[-1][0] + 1) is None
+
+
+def test_pending_report_with_a_flipped_bit_is_not_offered_for_storage(data):
+    with open_journal(data) as journal, journal.transaction() as connection:
+        id_, intact = read_pending(connection, FORMAT1, b"").popitem()
+        select = "SELECT entry FROM format1_proven WHERE id = ?"
+        (entry,) = connection.execute(select, (id_,)).fetchone()
+        for place in range(len(entry)):
+            flipped = bytearray(entry)
+            flipped[place] ^= 1 << place % 8
+            connection.execute("UPDATE format1_proven SET entry = ? WHERE id = ?", (flipped, id_))
+            batch = read_pending(connection, FORMAT1, b"")
+            found = batch.pop(id_)
+            assert found is None or found.report == intact.report
+            assert found is None or set(found.signatures) <= set(intact.signatures)
+            assert all(batch.values())

@@ -121,7 +121,7 @@ class ApiNode:
         self.journal = SqliteJournal(
             self._path,
             address=self.network.document.addresses[0],
-            network_id=self.chain.network_id,
+            chain=self.chain,
             now_ms=self.wall_ms,
         )
         restored = self.journal.load()
@@ -153,6 +153,7 @@ class ApiNode:
             get_chain=lambda: self.chain,
             wall_ms=lambda: self.wall_ms,
         )
+        self.journal.watch_drops(lambda dropped: self.gaps.take_dropped(dropped.round))
         self.archive = Archive(
             self.recent,
             self.proven,

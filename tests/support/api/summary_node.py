@@ -34,7 +34,7 @@ class SummaryNode:
         self._journal = SqliteJournal(
             directory / "journal.db",
             address=self._chain.newest.addresses[0],
-            network_id=self._chain.network_id,
+            chain=self._chain,
             now_ms=0,
         )
         self.history = PostgresHistory(self._get_url)

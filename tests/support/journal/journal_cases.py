@@ -6,6 +6,7 @@ from pathlib import Path
 
 from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.core.events import VoteRecord
+from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.types import (
     Observation,
     ProvenRecord,
@@ -14,14 +15,15 @@ from gossip_price.proofs.types import (
     SignedReport,
     pack_prices,
 )
+from support.protocol.networks import make_network
 
 ADDRESS = bytes(range(20))
-NETWORK_ID = bytes(range(32))
+CHAIN = EpochChain([make_network(4).document])
 CREATED_MS = 1_700_000_000_123
 
 
 def open_journal(path: Path, **changes: object) -> SqliteJournal:
-    values = {"address": ADDRESS, "network_id": NETWORK_ID, "now_ms": CREATED_MS, **changes}
+    values = {"address": ADDRESS, "chain": CHAIN, "now_ms": CREATED_MS, **changes}
     return SqliteJournal(path, **values)  # type: ignore[arg-type]  # tests override any argument
 
 

@@ -39,7 +39,7 @@ EVENTS = {
         """,
     "none, because the event does not last": """
         journal_in_use journal_rescued not_closed_cleanly source_failed_briefly price_jumped
-        equivocation restored quarantined derived_data_repaired""",
+        equivocation restored quarantined derived_data_repaired report_damaged""",
     "none, because it neither loses a price nor prevents a start": """
         simulated_prices streams_limited stream_failing max_deviation_high evidence_failed
         manifest_overridden manifest_ignored manifest_without_sources manifest_needs_restart

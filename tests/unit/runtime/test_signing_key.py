@@ -32,7 +32,7 @@ OTHER = 32 * b"\1"
 class Node:
     variables: dict[str, str]
     secret: bytes
-    network_id: bytes
+    chain: EpochChain
 
 
 @pytest.fixture
@@ -56,7 +56,7 @@ def node(tmp_path, service):
         **make_price_variables(PricePart(sources=(source,))),
     }
     secret = read_key(network.nodes[0].signing_key)
-    return Node(variables, secret, EpochChain(network.file.epochs).network_id)
+    return Node(variables, secret, EpochChain(network.file.epochs))
 
 
 @pytest.fixture
@@ -85,7 +85,7 @@ def test_wrong_key_is_refused(start, node, service, tmp_path, scheme):
     assert start(GP_SIGNER=locate(OTHER)).startswith("2: peer ID ")
     assert not (tmp_path / "journal").exists(), "the wrong key must not claim the journal"
     SqliteJournal(
-        tmp_path / "journal", address=get_address(OTHER), network_id=node.network_id, now_ms=0
+        tmp_path / "journal", address=get_address(OTHER), chain=node.chain, now_ms=0
     ).close()
     assert start(GP_SIGNER=locate(node.secret)).startswith("2: journal ")
 
@@ -120,7 +120,7 @@ async def test_shutdown_does_not_wait_for_the_signer(node, service):
 def test_node_waits_for_its_journal(start, node, tmp_path, monkeypatch, action, result):
     # The journal has another key, so a node that gets the lock exits with code 2.
     held = SqliteJournal(
-        tmp_path / "journal", address=get_address(OTHER), network_id=node.network_id, now_ms=0
+        tmp_path / "journal", address=get_address(OTHER), chain=node.chain, now_ms=0
     )
     act = {"release": held.close, "keep": str, "stop": lambda: signal.raise_signal(signal.SIGTERM)}
 

@@ -100,14 +100,16 @@ def _rebuild(connection: sqlite3.Connection) -> LatestIndex:
     index = LatestIndex()
     size = 0
     with closing(
-        connection.execute("SELECT round, signed FROM proven ORDER BY round DESC")
+        connection.execute("SELECT round, CAST(signed AS BLOB) FROM proven ORDER BY round DESC")
     ) as rows:
         for round_, raw in rows:
             size += len(raw)
             if size > REBUILD_BYTES_MAX:
                 index.from_round = max(index.from_round, round_ + 1)
                 break
-            # A damaged report raises its error when it is requested.
+            # A damaged report is dropped when it is requested.
             with suppress(msgspec.MsgspecError, TypeError):
-                index.add(msgspec.msgpack.decode(raw, type=SignedReport))
+                signed = msgspec.msgpack.decode(raw, type=SignedReport)
+                if signed.report.round == round_:
+                    index.add(signed)
     return index

@@ -34,6 +34,9 @@ _VERSION_2: Final = (
 
 #: The statements that lead to each version from the one before it.
 MIGRATIONS: Final = {2: (*SET_ASIDE, *_REPORT_TABLES)}
+#: Columns of `proven` that may be NULL or outdated. They need no new version, which would prevent a
+#: rollback.
+_CHECKSUMS: Final = ("signed_crc", "observations_crc")
 
 
 def is_blank(connection: sqlite3.Connection) -> bool:
@@ -69,6 +72,10 @@ def upgrade(connection: sqlite3.Connection) -> None:
         for statement in MIGRATIONS[version]:
             connection.execute(statement)
         connection.execute(f"PRAGMA user_version = {version}")
+    columns = {name for _, name, *_ in connection.execute("PRAGMA table_info (proven)")}
+    for name in _CHECKSUMS:
+        if name not in columns:
+            connection.execute(f"ALTER TABLE proven ADD COLUMN {name} INTEGER")
 
 
 def _read_version(connection: sqlite3.Connection) -> int:

@@ -55,6 +55,12 @@ class CompleteHistory:
         complete = self._periods if self._store is not None else ()
         return list(_subtract(range(first, before), complete))
 
+    def remove(self, start: int, stop: int) -> None:
+        """Stop counting the rounds from `start` until before `stop` as complete."""
+        lost = [range(start, stop)]
+        self._periods = [rest for period in self._periods for rest in _subtract(period, lost)]
+        self._save_ms = 0
+
     def advance(self, store: bytes | None, now: Now, *, is_closing: bool) -> None:
         """Add the rounds that have become complete, and journal the result from time to time.
 

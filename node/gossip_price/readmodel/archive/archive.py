@@ -157,8 +157,7 @@ class Archive:
         if pair is not None:
             limit = min(limit, LEAVES_MAX // max(len(document.pairs) for document in documents))
         wanted = Wanted(pair, has_edges or pair is not None)
-        gaps = self.gaps.list_due()
-        recent = await self.recent.read_page(wanted, before, from_round, limit)
+        recent, gaps = await self._read_recent(wanted, before, from_round, limit)
         if recent.stopped_at is None:
             return await self._complete(recent, wanted, before, from_round, limit, gaps=gaps)
         page = await self._complete(recent, wanted, before, recent.stopped_at, limit, gaps=gaps)
@@ -171,8 +170,7 @@ class Archive:
         """
         before = min((end_round, b""), self.recent.get_end())
         begin = self.get_begin()
-        gaps = self.gaps.list_due()
-        recent = await self.recent.read_page(Wanted(pair), before, begin, 1)
+        recent, gaps = await self._read_recent(Wanted(pair), before, begin, 1)
         # Unlike a page, this has no cursor, so the database takes over where the search stopped.
         complete_from = max(recent.complete_from, recent.stopped_at or 0)
         page = await self._complete(
@@ -246,6 +244,18 @@ class Archive:
         """Return the newest prices in the database. Raises StoreUnavailableError."""
         rows = await self._history.read_page(None, self.recent.get_end(), from_round, limit)
         return await self._merge((), rows, limit, is_cut=len(rows) == limit)
+
+    async def _read_recent(
+        self, wanted: Wanted, before: Key, from_round: int, limit: int
+    ) -> tuple[RecentPage, Sequence[range]]:
+        """Return this node's own prices for a page, and the gaps that they may have."""
+        while True:
+            drops = self.gaps.drops
+            gaps = self.gaps.list_due()
+            recent = await self.recent.read_page(wanted, before, from_round, limit)
+            # A read that drops a damaged report opens a gap. Each report is dropped only once.
+            if self.gaps.drops == drops:
+                return recent, gaps
 
     async def _complete(
         self,

@@ -61,6 +61,8 @@ class Gaps:
         self._due: Sequence[range] = ()
         self._due_at_s: int | None = None
         self._query: _Query | None = None
+        #: Counts the reports that the journal has dropped as damaged.
+        self.drops = 0
         chain = get_chain()
         start = 0
         stop = 0
@@ -87,6 +89,13 @@ class Gaps:
                     self._gaps.remove(round_, round_ + document.interval)
             case DiagnosticKind.JOURNAL_FAILED | DiagnosticKind.JOURNAL_RECOVERED:
                 self._is_journal_failing = diagnostic.kind is DiagnosticKind.JOURNAL_FAILED
+
+    def take_dropped(self, round_: int) -> None:
+        """Record that the journal has dropped a damaged report of this round."""
+        if self._select_stored:
+            self._gaps.add(round_, round_ + self._get_chain().get_current(round_).interval)
+            self._due_at_s = None
+            self.drops += 1
 
     def list_due(self) -> Sequence[range]:
         """Return the gaps, oldest first, each up to its last round that may be stored by now.

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from gossip_price.adapters.journal import store as journal_module
@@ -22,11 +23,12 @@ from gossip_price.core.events import (
     RoundRecord,
     StoredRecord,
 )
+from gossip_price.network.epochs import EpochChain
 from gossip_price.ports import ForeignJournalError, Journal, JournalError
 from support.journal.journal_cases import (
     ADDRESS,
+    CHAIN,
     CREATED_MS,
-    NETWORK_ID,
     make_id,
     make_proven,
     make_vote,
@@ -326,11 +328,14 @@ def test_second_process_is_rejected_with_the_lock_path(path: Path) -> None:
     assert output == ""
 
 
+OTHER_CHAIN = EpochChain([msgspec.structs.replace(CHAIN.newest, network_id="0x" + "11" * 32)])
+
+
 @pytest.mark.parametrize(
     ("changes", "expected"),
     [
         ({"address": bytes(20)}, "belongs to address 0x000102.*this node uses 0x0000"),
-        ({"network_id": bytes(32)}, "belongs to network ID 0x000102.*this node uses 0x0000"),
+        ({"chain": OTHER_CHAIN}, "belongs to network ID 0x.*this node uses 0x1111"),
     ],
 )
 def test_a_journal_of_another_key_or_network_is_refused(
@@ -358,23 +363,6 @@ def test_corrupt_votes_are_detected_on_open(path: Path) -> None:
     path.write_bytes(raw)
     with pytest.raises(JournalError, match=r"damaged.*move it aside"):
         open_journal(path)
-
-
-@pytest.mark.parametrize(
-    "damage", ["UPDATE proven SET signed = x'c1'", "UPDATE proven SET observations = x'c1'"]
-)
-def test_corrupt_record_is_reported_with_a_remedy(path: Path, damage: str) -> None:
-    journal = open_journal(path)
-    journal.write([make_proven(600, 1)])
-    journal.close()
-    connection = sqlite3.connect(path)
-    connection.execute(damage)
-    connection.commit()
-    connection.close()
-    journal = open_journal(path)
-    with pytest.raises(JournalError, match=r"a record is unreadable.*move it aside"):
-        journal.load()
-    journal.close()
 
 
 @pytest.mark.parametrize(
@@ -424,7 +412,7 @@ def test_sqlite_lock_held_by_another_program_is_reported(path: Path) -> None:
     connection = sqlite3.connect(path, isolation_level=None)
     connection.execute("BEGIN EXCLUSIVE")
     with pytest.raises(JournalError, match="another program has the file open"):
-        SqliteJournal(path, address=ADDRESS, network_id=NETWORK_ID, now_ms=CREATED_MS)
+        SqliteJournal(path, address=ADDRESS, chain=CHAIN, now_ms=CREATED_MS)
     connection.close()
 
 

@@ -139,6 +139,7 @@ async def test_damaged_report_is_dropped_and_the_others_are_served_and_stored(
         async with asyncio.timeout(DEADLINE_S):
             while {id_ for (id_,) in await sql.fetch("SELECT id FROM prices")} != expected:  # noqa: ASYNC110  # polls
                 await asyncio.sleep(0.1)
+        member.wait_for("/api/v1/status", lambda got: "found a damaged report" in got.text)
     assert member.log.read_text().count("report_damaged") == 1
 
 

@@ -67,4 +67,4 @@ def test_member_withholds_quotes_and_unlisted_pairs_and_says_why(tmp_path):
     assert "has no rules for pairs that its manifest lacks (ACME-USD)" in status
     assert "leftover gives no quote for ETH-USD: wrong_pair: it has one price" in status
     for text in (status, log.read_text()):
-        assert "{name: TOKEN-USD, sources: [leftover], minSources: 1}" in text
+        assert "{name: TOKEN-USD, sources: [leftover]}" in text

@@ -39,7 +39,11 @@ def find_withheld(
     has_markets = any(source.names_base for source in configured)
     withheld: dict[str, dict[str, Withheld]] = {source.name: {} for source in sources}
     for source in configured:
-        market_prices = _withhold_market_prices(source, readers)
+        market_prices = {
+            pair: _withhold_market_price(pair, configured)
+            for pair, names in readers.items()
+            if source.name not in names and not source.find_exclusion(pair)
+        }
         other_pairs = [pair for pair in pairs if pair not in market_prices]
         other_rates = [rate for rate in rates if rate not in market_prices]
         withheld[source.name] = (
@@ -63,18 +67,14 @@ def _find_rate_readers(sources: Sequence[Source], pairs: Iterable[str]) -> dict[
     return readers
 
 
-def _withhold_market_prices(source: Source, readers: dict[str, list[str]]) -> dict[str, Withheld]:
+def _withhold_market_price(pair: str, sources: Sequence[Source]) -> Withheld:
     """A redemption rate and the market price of the same name differ in a depeg."""
-    withheld = {}
-    for pair, names in readers.items():
-        if source.name not in names and not source.find_exclusion(pair):
-            entry = f"{{name: {pair}, sources: [{', '.join(names)}, {source.name}]}}"
-            detail = (
-                f"the pair is a contract's rate; if that is a market price, write `{entry}` in"
-                " spec.pairs"
-            )
-            withheld[pair] = Withheld(detail, is_expected=True)
-    return withheld
+    names = ", ".join(source.name for source in sources if not source.find_exclusion(pair))
+    detail = (
+        f"the pair is a contract's rate; if that is a market price, write `{{name: {pair}, sources:"
+        f" [{names}]}}` in spec.pairs"
+    )
+    return Withheld(detail, is_expected=True)
 
 
 def _withhold_collisions(

@@ -68,6 +68,8 @@ class StorageProblems:
         #: The unstored reports that the journal has dropped, and until when to report that.
         self._dropped = 0
         self._report_until_ms = 0
+        #: Until when to report that the journal has dropped a damaged report.
+        self._damaged_until_ms = 0
         self._format1_event = ""
 
     def poll(self) -> None:
@@ -77,6 +79,10 @@ class StorageProblems:
             self._dropped = dropped
             self._report_until_ms = self._now().mono_ms + DROP_REPORTED_MS
 
+    def take_damaged_report(self) -> None:
+        """Note that a report was damaged. It is replaced, but the same disk holds the votes."""
+        self._damaged_until_ms = self._now().mono_ms + DROP_REPORTED_MS
+
     def take_format1_result(self, event: str) -> None:
         """Record the log event that says why format 1 reports are not stored, or "" if they are."""
         self._format1_event = event
@@ -85,9 +91,11 @@ class StorageProblems:
         """Yield the current problems."""
         if self._journal.is_damaged:
             yield "has a damaged journal", _refer_to("journal_damaged")
+        now = self._now()
+        if now.mono_ms < self._damaged_until_ms:
+            yield "has found a damaged report in its journal", _refer_to("report_damaged")
         if not self._is_writer:
             return
-        now = self._now()
         if now.mono_ms < self._report_until_ms:
             yield HAS_DROPPED, _refer_to("journal_dropped")
         if self._machine.store is None:

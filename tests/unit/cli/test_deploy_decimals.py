@@ -145,7 +145,7 @@ def test_default_without_a_proven_price_is_refused(user, options, forged, cause)
     user.forged = forged
     assert user.deploy(options) == 1
     assert cause in user.errors
-    assert re.search("use --url .* --feed PAIR:DECIMALS", user.errors)
+    assert re.search("--url once the pair has a price, .* --feed PAIR:DECIMALS", user.errors)
 
 
 def test_refusal_shows_no_credentials(user) -> None:

@@ -27,7 +27,7 @@ EVENTS = {
     "the node's own problems": """
         network_file_refused epoch_refused restart_would_fail manifest_invalid protocol_unknown
         journal_damaged journal_dropped poison format1_reports_pending format1_reports_unreadable
-        key_copied key_elsewhere""",
+        key_copied key_elsewhere report_damaged""",
     "readiness": """
         key_in_use journal_failed journal_backdated peerstore_not_kept signer_failed signer_error
         signature_dropped clock_stepped""",
@@ -39,7 +39,7 @@ EVENTS = {
         """,
     "none, because the event does not last": """
         journal_in_use journal_rescued not_closed_cleanly source_failed_briefly price_jumped
-        equivocation restored quarantined derived_data_repaired report_damaged""",
+        equivocation restored quarantined derived_data_repaired""",
     "none, because it neither loses a price nor prevents a start": """
         simulated_prices streams_limited stream_failing max_deviation_high evidence_failed
         manifest_overridden manifest_ignored manifest_without_sources manifest_needs_restart
@@ -100,6 +100,13 @@ def test_dropped_prices_are_reported_for_an_hour():
     storage.dropped = 1
     assert storage.find() == ["has dropped unstored prices from its full journal"]
     assert storage.find(DROP_REPORTED_MS - 1)
+    assert storage.find(1) == []
+
+
+def test_damaged_report_is_reported_for_an_hour():
+    storage = Storage(is_writer=False)
+    storage.problems.take_damaged_report()
+    assert storage.find(DROP_REPORTED_MS - 1) == ["has found a damaged report in its journal"]
     assert storage.find(1) == []
 
 

@@ -271,7 +271,7 @@ class SourceClient:
 
     def _find_frozen(self, quotes: Mapping[str, Quote], mono_ms: int) -> dict[str, QuoteResult]:
         """Return an error for each streamed quote if none of them has changed for too long."""
-        limit_s = self.source.get_stale_after_s(None)
+        limit_s = self.source.get_stream_stale_after_s()
         if limit_s is None or not quotes:
             return {}
         prices = hash(frozenset(quote.price for quote in quotes.values()))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from decimal import Decimal
 from typing import Final
 
@@ -179,12 +179,13 @@ class ParsedResponse:
                     quotes[pair] = Quote(price)
         return quotes
 
-    def hash_prices(self, reading: Reading) -> int | None:
-        """Return a hash of the prices of all markets that are listed like that of `reading`.
+    def hash_prices(self, readings: Sequence[Reading]) -> int | None:
+        """Return a hash of the prices of all markets that are listed like those of `readings`.
 
         Other fields are left out, because a timestamp may advance while the prices are frozen.
         Returns None if the response has no such prices.
         """
+        reading = readings[0]
         path = reading.path
         own = reading.pair_elements
         depth = next((at for at, element in enumerate(path) if element in own), len(path))
@@ -201,6 +202,9 @@ class ParsedResponse:
                 for key, entry in table.items()
                 if (key.isupper() or not is_upper) and (*path[:depth], key) != reading.time_path
             ]
+            if depth == len(path) - 1 and not (is_upper or reading.time_path):
+                # Nothing tells other markets from a field such as `time`.
+                prices = [self._search(table, one.path[-1])[0] for one in readings]
         for element in path[depth + 1 :]:
             prices = [self._search(_take_last(entry), element)[0] for entry in prices]
         texts = frozenset(one for one in map(_take_last, prices) if isinstance(one, str))

@@ -269,7 +269,7 @@ class RequestSender:
         """Return an error for each quote if no price in the response has changed for too long."""
         limit_s = self.source.get_stale_after_s(request)
         first = request.readings[0]
-        if limit_s is None or (prices := parsed.hash_prices(first)) is None:
+        if limit_s is None or (prices := parsed.hash_prices(request.readings)) is None:
             return {}
         mono_ms = self._clock.now().mono_ms
         return self._freshness.find_frozen(first.pair, prices, results, limit_s, mono_ms)

@@ -186,3 +186,28 @@ async def test_source_that_a_token_omits_does_not_price_the_other_pair(monkeypat
     bounds = parse_bounds({PAIR: {"sources": ["x"]}})
     node = servers.start_node(*map(make_fixed, "xy"), bounds=bounds)
     assert [one.price for one in await node.observe([PAIR, "BETA-USD"], 20)] == [ONE, 0]
+
+
+@pytest.mark.parametrize(("step", "hours"), [(0, 2), (1, 5)])
+async def test_changing_field_does_not_hide_a_frozen_price(monkeypatch, step, hours):
+    servers = Exchanges(monkeypatch)
+    node = servers.start_node(make_fixed("flat") | {"path": ["{base_lower}"]})
+    priced = 0
+    for hour in range(5):
+        servers.reply = lambda _url, hour=hour: {"acme": 1 + step * hour, "time": hour}
+        priced += bool((await node.observe([PAIR], 20))[0].price)
+        servers.advance(3_600)
+    assert priced == hours
+
+
+@pytest.mark.parametrize(("min_sources", "has_price"), [(1, True), (2, False)])
+async def test_dead_market_counts_for_a_rate_only_with_a_minimum(
+    monkeypatch, min_sources, has_price
+):
+    servers = Exchanges(monkeypatch)
+    tables = {"a": {"USDT-USD": 1, "volume": 9}, "b": {"USDT-USD": 1, "volume": 0}}
+    servers.reply = lambda url: OTHERS | tables.get(url.host, {"ACME-USDT": 2})
+    dollars = [make_table(name, volumePath=["volume"]) for name in "ab"]
+    tether = [make_table(name, quotes={"USD": "USDT"}) for name in "cd"]
+    node = servers.start_node(*dollars, *tether, min_sources=min_sources)
+    assert bool((await node.observe([PAIR], 20))[0].price) is has_price

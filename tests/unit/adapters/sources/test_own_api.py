@@ -77,7 +77,7 @@ def test_minimum_that_needs_the_api_for_another_pair_is_refused():
 )
 def test_advice_for_an_ambiguous_source_guesses_no_pair_and_no_placeholder(pairs, target):
     message = refuse(pairs, ACME | {"url": f"https://example.com/{target}"})
-    assert read_advice(message) == TOKEN | {"name": "TOKEN-USD"}
+    assert read_advice(message) == {"name": "TOKEN-USD", "sources": ["acme"]}
     assert "remove the source" in message
     assert not re.search("{base|hunter2", message)
 
@@ -88,7 +88,7 @@ def test_source_that_no_pair_names_gives_no_quote(path):
     source = ACME | {"path": path}
     (warning,) = review_sources(parse(["ETH-USD", token], source)).ambiguous
     assert "acme gives no quote for ETH-USD, because it has one price and no pair names" in warning
-    assert read_advice(warning) == TOKEN | {"name": "TOKEN-USD"}
+    assert read_advice(warning) == {"name": "TOKEN-USD", "sources": ["acme"]}
     assert review_sources(parse(["ETH-USD"], source)).ambiguous == [warning]
 
     for pairs, changes in (

@@ -545,12 +545,15 @@ async def test_message_from_the_near_future_does_not_make_the_others_late() -> N
         assert await venue.observe() == [STREAMED, STREAMED]
 
 
-@pytest.mark.parametrize(("step", "expected"), [(0, 0), (1, STREAMED + 124)])
+@pytest.mark.parametrize(
+    ("step", "time_path", "expected"),
+    [(0, None, 0), (1, None, STREAMED + 124), (0, ("t",), STREAMED)],
+)
 async def test_stream_that_repeats_an_undated_price_for_an_hour_stops_counting(
-    step: int, expected: int
+    step: int, time_path: tuple[str] | None, expected: int
 ) -> None:
     async with open_venue() as venue:
-        venue.stream = venue.stream._replace(time_path=None)
+        venue.stream = venue.stream._replace(time_path=time_path)
         venue.start()
         await venue.connect()
         prices = []

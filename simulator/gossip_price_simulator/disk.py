@@ -44,6 +44,8 @@ class SimulatedJournal:
         self.votes_loaded_max = 1_024
         self.transactions = 0
         self.cut: tuple[int, bool] | None = None
+        #: The drops of which no state machine has been notified yet.
+        self.unreported: list[ev.ReportDropped] = []
         self._unsynced: list[ev.Record] = []
 
     def load(self) -> ev.RestoredState:
@@ -114,6 +116,18 @@ class SimulatedJournal:
         """Discard the records that were not synced."""
         self._unsynced.clear()
 
+    def drop(self, position: int) -> ev.ReportDropped | None:
+        """Drop a report as damaged, if any exists. `position` counts from the newest and wraps."""
+        self.sync()
+        keys = sorted(map(_get_key, self.proven.values()), reverse=True)
+        if not keys:
+            return None
+        round_, id_ = keys[position % len(keys)]
+        dropped = ev.ReportDropped(round_, id_, is_stored=id_ in self.stored)
+        self._delete(id_)
+        self.unreported.append(dropped)
+        return dropped
+
     def _refuse_contradictions(self, records: Sequence[ev.Record]) -> None:
         for record in records:
             if isinstance(record, ev.VoteRecord):
@@ -160,9 +174,12 @@ class SimulatedJournal:
         # Keep reports that are not yet stored, because this node may have the only copy.
         done = self.stored | self.left
         for id_ in [i for i in done if self.proven[i].signed.report.round < before]:
-            del self.proven[id_]
-            self.stored.discard(id_)
-            self.left.discard(id_)
+            self._delete(id_)
+
+    def _delete(self, id_: bytes) -> None:
+        del self.proven[id_]
+        self.stored.discard(id_)
+        self.left.discard(id_)
 
     def _spend_power(self, records: Sequence[ev.Record]) -> None:
         if self.cut is None:

@@ -205,6 +205,9 @@ class Watcher:
         lose it.
         """
 
+    def dropped(self, at: Moment, node: int, round_: int, id_: bytes) -> None:
+        """Called when a node's journal drops a proven report as damaged."""
+
     def handed_over(
         self, at: Moment, node: int, epoch: bytes, signatures: tuple[tuple[bytes, bytes], ...]
     ) -> None:

@@ -302,6 +302,17 @@ def _empty_disk(world: World, fault: Fault) -> None:
     world.nodes[fault.node].journal.full = False
 
 
+def _damage_report(world: World, fault: Fault) -> None:
+    """Drop a report from the journal. A node that is down learns of it when it starts."""
+    node = world.nodes[fault.node]
+    dropped = node.journal.drop(fault.value)
+    if dropped is None:
+        return
+    for watcher in world.watchers:
+        watcher.dropped(world.get_moment(node), node.index, dropped.round, dropped.id)
+    world.report_drops(node.index)
+
+
 # --- the database -------------------------------------------------------------------------------
 
 
@@ -468,6 +479,7 @@ KINDS: Final[dict[str, Kind]] = {
     "leave": Kind(_shut_down, _restart, "node", 20_000),
     "stop": Kind(_stop, _cont, "node", 20_000),
     "disk": Kind(_fill_disk, _empty_disk, "node", 20_000, "journal"),
+    "damage": Kind(_damage_report, _nothing, ""),
     "database": Kind(_store_down, _store_up, "database", 30_000),
     "unreachable": Kind(_cut_from_store, _join_store, "database", 30_000),
     "slowbase": Kind(_slow_store, _quick_store, "database", 10_000),

@@ -270,6 +270,8 @@ MUTANTS: Final = (
            _only("mislead")),
     Mutant("record lacking rounds as complete", "completeness",
            days.record_lacking_rounds_as_complete, _honest("partition")),
+    Mutant("ignore a report that the journal dropped", "replacing", days.ignore_dropped_reports,
+           _sparse("damage")),
     # --- verify as a consumer
     Mutant("forget expiry after a rival handover", "revocation", trust.date_by_trusted_epochs,
            _ROTATION),

@@ -52,6 +52,8 @@ _STORAGE_PERMILLE: Final = 300
 SCRIPTED: Final = (
     "pages", "crawl", "expire", "rewind", "relive", "amnesia", "mislead", "fork", "outage"
 )  # fmt: skip
+#: Faults that occur only when they are selected by name, but may be combined with others.
+_ON_REQUEST: Final = ("damage",)
 #: The longest `outage`, and the most by which the members' recoveries from one differ.
 _OUTAGE_MS: Final = 25_000
 _STAGGER_MS: Final = 3_000
@@ -221,7 +223,7 @@ def _list_fault_kinds(options: Options, shape: _Shape) -> tuple[str, ...]:
     """Return the kinds that were selected, or else all that have no draw of their own."""
     if options.faults is not None:
         return options.faults
-    omitted = {*_STORAGE, *SCRIPTED, *_JUMPS, *_SIGNERS}
+    omitted = {*_STORAGE, *SCRIPTED, *_ON_REQUEST, *_JUMPS, *_SIGNERS}
     if not shape.is_long:
         omitted.add("away")
     return tuple(kind for kind in KINDS if kind not in omitted)
@@ -432,7 +434,7 @@ def _draw_fault(kind: str, plan: Plan, honest: list[int], rng: Rng) -> Fault:
     if kind in ("partition", "oneway"):
         nodes = range(len(plan.clocks))
         group = tuple(rng.sample(nodes, rng.between(1, len(nodes) // 2)))
-    elif KINDS[kind].disturbs == "node" or kind in ("far", "unreachable"):
+    elif KINDS[kind].disturbs == "node" or kind in ("far", "unreachable", "damage"):
         where = node
     return Fault(kind, start_ms, end_ms, where, value, group)
 
@@ -447,6 +449,7 @@ _VALUES: Final[dict[str, Callable[[Rng], int]]] = {
     "kill": lambda rng: rng.below(len(BOUNDARIES) * 3),
     "volume": lambda rng: rng.below(len(BOUNDARIES) * 3),
     "away": lambda rng: rng.below(3),
+    "damage": lambda rng: rng.pick((0, 1, rng.below(16))),
     "slowbase": lambda rng: rng.pick((200, 2_000, 20_000)),
     "answers": lambda rng: rng.pick((300, 1_000)),
     "squat": lambda rng: rng.between(1, 3),

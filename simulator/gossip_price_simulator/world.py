@@ -200,9 +200,16 @@ class World:
         node.spins = 0
         for watcher in self.watchers:
             watcher.began(self.get_moment(node), index, lost_volume=lost_volume)
+        self.report_drops(index)
         self.give(index, ev.Tick())
         self._update_peers()
         self.server.connect(index)
+
+    def report_drops(self, index: int) -> None:
+        """Notify a running node of the reports that its journal has dropped."""
+        node = self.nodes[index]
+        while node.alive and node.journal.unreported:
+            self.give(index, node.journal.unreported.pop())
 
     def kill(self, index: int) -> None:
         """Kill a node's process. It loses its in-memory state and any pending responses."""

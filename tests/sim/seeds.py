@@ -89,4 +89,5 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "take a round for lost without a response": 18,
     "never ask for overdue rounds": 13,
     "record lacking rounds as complete": 18,
+    "ignore a report that the journal dropped": 4,
 }

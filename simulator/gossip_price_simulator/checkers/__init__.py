@@ -21,6 +21,7 @@ from gossip_price_simulator.checkers.observing import ObservingChecker
 from gossip_price_simulator.checkers.ordering import ScanOrderChecker, WriteOrderChecker
 from gossip_price_simulator.checkers.penalties import PenaltyChecker
 from gossip_price_simulator.checkers.proof import ProofChecker
+from gossip_price_simulator.checkers.replacing import ReplacingChecker
 from gossip_price_simulator.checkers.revocation import RevocationChecker
 from gossip_price_simulator.checkers.settling import SettlingChecker
 from gossip_price_simulator.checkers.slots import SlotsChecker
@@ -48,6 +49,7 @@ def make_checkers(setting: Setting) -> list[Checker]:
         ScanOrderChecker,
         AgreementChecker,
         CompletenessChecker,
+        ReplacingChecker,
         AnnouncingChecker,
         AdoptionChecker,
         PenaltyChecker,

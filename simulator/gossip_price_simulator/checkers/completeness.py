@@ -43,6 +43,10 @@ class CompletenessChecker(Checker):
         # A node that is killed before it logs the proof still restores it from its journal.
         self._holders.setdefault(proven.claim.round, set()).add(node)
 
+    def dropped(self, at: Moment, node: int, round_: int, id_: bytes) -> None:
+        # Peers cannot count on this copy. `replacing` checks that the node gets it back.
+        self._prompt_holders.get(round_, set()).discard(node)
+
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
         if event.kind != "proven":
             return

@@ -79,6 +79,10 @@ class DurabilityChecker(Checker):
         if params is not None and proven.id not in self._reports:
             self._reports[proven.id] = proven.claim, list_row_ids(params, proven)
 
+    def dropped(self, at: Moment, node: int, round_: int, id_: bytes) -> None:
+        # The report is lost for good if no other disk holds it.
+        self._proven[node].pop(id_, None)
+
     def logged(self, at: Moment, node: int, event: LoggedEvent) -> None:
         if event.kind == "journal_failed":
             self._failing.add(node)

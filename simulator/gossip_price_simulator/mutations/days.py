@@ -7,6 +7,7 @@ from typing import Any
 
 from gossip_price.core import consensus
 from gossip_price.core.days import ProvenDays
+from gossip_price.core.machine import Machine
 from gossip_price.core.sync.catchup import Catchup
 from gossip_price.core.sync.complete_history import CompleteHistory
 from gossip_price.core.sync.inquiry import Inquiry
@@ -61,6 +62,10 @@ def record_lacking_rounds_as_complete() -> AbstractContextManager[None]:
         self._periods = [range(first, self._clock.highest + 1)]
 
     return changed(CompleteHistory, "_extend", extend)
+
+
+def ignore_dropped_reports() -> AbstractContextManager[None]:
+    return changed(Machine, "_replace_dropped", lambda self, dropped: None)
 
 
 def leave_hours_unsorted() -> AbstractContextManager[None]:

@@ -197,7 +197,7 @@ async def test_sources_response_matches_schema_and_is_cached_until_next_query() 
         check(name, response)
     assert before.pop("available") is True
     assert before == {"askedAt": None, "needed": 1, "answers": [], "counted": {}, "warnings": []}
-    assert second["counted"] == {PAIR: 1}
+    assert (second["counted"], second["needed"]) == ({PAIR: 0}, 2)
     assert second["askedAt"] == "2023-11-14T22:13:35.000Z"
     assert second["answers"] == [
         {

@@ -45,7 +45,7 @@ async def test_records_components_conversions_and_books_without_credentials(tmp_
     (tmp_path / "key").write_text("s3cr3t-value")
     member = RecordingMember(tmp_path, make_network(4, pairs=("ETH-BTC",)))
     secret = {"query": {"key": {"file": str(tmp_path / "key")}}}
-    sources = {"a": {}, "b": {"quotes": {"USD": "USDT"}}, "c": secret}
+    sources = {"a": {}, "b": {"quotes": {"USD": "USDT"}}, "c": secret | {"exclude": ["USDT-USD"]}}
     await query(member, monkeypatch, reply, sources, derived={"ETH-BTC": ("ETH-USD", "BTC-USD")})
     view = msgspec.convert(await member.get(pair="ETH-BTC"), Evidence)
     assert [(one.pair, one.role, one.price) for one in view.steps] == [

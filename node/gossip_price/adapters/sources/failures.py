@@ -57,10 +57,6 @@ class _FailureState:
     #: The observed pairs for which the source has had a live quote.
     served: set[str] = field(default_factory=set)
 
-    def remember(self, pair: str, result: QuoteResult) -> None:
-        if not isinstance(result, SourceError) or result.reason in _LIVE:
-            self.served.add(pair)
-
 
 class Failures:
     """Tracks and logs the failures of all price sources across observations."""
@@ -120,9 +116,11 @@ class Failures:
             for name, result in results.items():
                 if isinstance(result, SourceError):
                     errors[name][pair] = result
+                    if result.reason not in _LIVE:
+                        continue
                 else:
                     quotes[name] += 1
-                self._states[name].remember(pair, result)
+                self._states[name].served.add(pair)
         for name, state in self._states.items():
             state.errors = failing = errors[name]
             state.served &= results_by_pair.keys()

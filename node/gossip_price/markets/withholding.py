@@ -69,10 +69,12 @@ def _find_rate_readers(sources: Sequence[Source], pairs: Iterable[str]) -> dict[
 
 def _withhold_market_price(pair: str, sources: Sequence[Source]) -> Withheld:
     """A redemption rate and the market price of the same name differ in a depeg."""
-    names = ", ".join(source.name for source in sources if not source.find_exclusion(pair))
+    # To name a custom API would vouch for its asset and currency, which only the user can do.
+    known = (source for source in sources if source.chain or not source.is_custom)
+    names = ", ".join(source.name for source in known if not source.find_exclusion(pair))
     detail = (
         f"the pair is a contract's rate; if that is a market price, write `{{name: {pair}, sources:"
-        f" [{names}]}}` in spec.pairs"
+        f" [{names}]}}` in spec.pairs, with each source that has the pair"
     )
     return Withheld(detail, is_expected=True)
 

@@ -183,7 +183,7 @@ class Freshness:
         age_ms = self._table_prices.measure_age_ms(table, prices, mono_ms)
         if age_ms <= limit_s * 1_000:
             return {}
-        detail = f"no price in the response has changed for {format_duration(age_ms // 1_000)}"
+        detail = f"no price has changed for {format_duration(age_ms // 1_000)}"
         if self._is_custom:
             detail += "; if that is normal, raise staleAfter, or set `staleAfter: never` for a peg"
         return {

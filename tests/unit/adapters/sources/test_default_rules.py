@@ -6,6 +6,7 @@ import pytest
 
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.source_mapping import format_source, parse_source
+from gossip_price.markets.withholding import find_withheld
 from support.sources.exchanges import Exchanges
 from support.sources.preset_world import Member, World, make_ticker
 from support.sources.price_observer import ONE
@@ -200,14 +201,28 @@ async def test_changing_field_does_not_hide_a_frozen_price(monkeypatch, step, ho
     assert priced == hours
 
 
-@pytest.mark.parametrize(("min_sources", "has_price"), [(1, True), (2, False)])
-async def test_dead_market_counts_for_a_rate_only_with_a_minimum(
-    monkeypatch, min_sources, has_price
-):
+@pytest.mark.parametrize(
+    ("options", "has_price"),
+    [
+        ({}, True),
+        ({"min_sources": 2}, False),
+        ({"bounds": parse_bounds({PAIR: {"minSources": 2}})}, False),
+    ],
+)
+async def test_dead_market_counts_for_a_rate_only_with_a_minimum(monkeypatch, options, has_price):
     servers = Exchanges(monkeypatch)
     tables = {"a": {"USDT-USD": 1, "volume": 9}, "b": {"USDT-USD": 1, "volume": 0}}
     servers.reply = lambda url: OTHERS | tables.get(url.host, {"ACME-USDT": 2})
     dollars = [make_table(name, volumePath=["volume"]) for name in "ab"]
     tether = [make_table(name, quotes={"USD": "USDT"}) for name in "cd"]
-    node = servers.start_node(*dollars, *tether, min_sources=min_sources)
+    node = servers.start_node(*dollars, *tether, **options)
     assert bool((await node.observe([PAIR], 20))[0].price) is has_price
+
+
+def test_advice_for_a_rate_names_no_custom_api():
+    listed = {"name": "x", "url": "https://x/?ids={pairs}", "each": "{base}", "path": ["{base}"]}
+    chain = make_chain_source("rpc", [make_market(0, "ACME-ETH")])
+    sources = list(map(parse_source, [chain, "kraken", "bitstamp", listed]))
+    withheld = find_withheld(sources, ["BTC-USD", "ACME-ETH"], [])
+    assert list(withheld["x"]) == ["ACME-ETH"]
+    assert "sources: [rpc, kraken, bitstamp]}" in withheld["x"]["ACME-ETH"].detail

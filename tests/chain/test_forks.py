@@ -183,13 +183,9 @@ def restore_and_fork(scene, backup):
     acme.run(f"{check} --url http://127.0.0.1:8080\n")
 
 
-def complete_manifest(scene, host):
-    """List the pairs that the members adopted without editing their manifests."""
-    pairs = ("ADA-USD", "BTC-USD", "SOL-USD")
-    scene.wait_for_status(
-        host, f"has no rules for pairs that its manifest lacks ({', '.join(pairs)})"
-    )
-    entries = "".join(f"    - {{name: {pair}}}\n" for pair in pairs)
+def list_proposed_pairs(host):
+    """Add the pairs of the agreed epochs, because a member observes only those that it lists."""
+    entries = "".join(f"    - {{name: {pair}}}\n" for pair in ("ADA-USD", "BTC-USD", "SOL-USD"))
     (host.directory / "manifest.yaml").write_text(read_file(host, "manifest.yaml") + entries)
 
 
@@ -215,13 +211,14 @@ def test_consumers_continue_after_each_mistake_is_repaired(anvil, postgres_serve
         with Client(urls, f"0x{first.hash.hex()}", state=tmp_path / "state.json") as client:
             scene = Scene(hosts, chain, client, addresses)
             scene.wait_for_consumers(first)
+            for one in everyone:
+                list_proposed_pairs(one)
             miss_a_change(scene)
             split(scene, 3, "SOL-USD")
             backup = read_file(acme)
             split(scene, 2, "ADA-USD")
             acme.run("cp network.json known.json\n")
             restore_and_fork(scene, backup)
-        complete_manifest(scene, acme)
         # A restart brings forward the audit that quarantines the rival epoch's prices.
         hosts.start(acme, read_block(HOST, "Restart the member"))
         hosts.check(acme)

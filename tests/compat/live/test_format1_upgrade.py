@@ -33,5 +33,5 @@ async def test_up_stores_new_prices_and_the_pending_old_ones(empty_url, tmp_path
         await database.close()
     for trust in ((), ("--network", recorded.NETWORK), ("--trust", recorded.EPOCH_2)):
         code, rows, _ = await recorded.verify(capsys, "--database", empty_url, *trust)
-        assert code == 0
+        assert code == (0 if trust else 2)
         assert rows >= expected + new

@@ -37,7 +37,9 @@ class Process:
         self.own_problems = []
         self.ready_problems = {}
         self.outliers = []
-        self.source = SimpleNamespace(seen=(), simulated=False, queried_s=None, get_errors=dict)
+        self.source = SimpleNamespace(
+            seen=(), simulated=False, queried_s=None, get_errors=dict, describe_rejected=dict
+        )
         watch = SimpleNamespace(list_outliers=self._list_outliers, get_distances=dict)
         recorder = SimpleNamespace(describe=lambda: _NO_EVIDENCE)
         me = node.signer.address

@@ -226,7 +226,7 @@ async def _run(config: IslandConfig) -> None:
     journal = WatchedJournal(
         config.directory / f"{config.node}.sqlite",
         address=signer.address,
-        network_id=chain.network_id,
+        chain=chain,
         now_ms=now.wall_ms,
     )
     machine = Machine(

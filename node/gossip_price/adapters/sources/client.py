@@ -254,7 +254,7 @@ class SourceClient:
             )
         now = self._clock.now()
         if frozen := self._find_frozen(quotes, now.mono_ms):
-            # A request would start the wait anew, and so accept the same price for as long again.
+            # A request has its own timer, so it would accept the frozen price for as long again.
             context.results.update({pair: frozen[pair] for pair in frozen.keys() & pairs})
             context.streamed.update(frozen.keys() & pairs)
             return

@@ -176,7 +176,8 @@ def test_healthy_rollout_waits_for_no_round(network: Network) -> None:
 @pytest.mark.parametrize("network", ["24h"], indirect=True)
 def test_source_with_a_missing_secret_rolls_out_and_is_reported(network: Network) -> None:
     headers = {"X-Key": {"secret": {"name": "no-such-secret", "key": "token"}}}
-    network.patch_spec(price={"sources": [FEED, FEED | {"name": "paid", "headers": headers}]})
+    working = [FEED, FEED | {"name": "second"}]
+    network.patch_spec(price={"sources": [*working, FEED | {"name": "paid", "headers": headers}]})
     message = network.wait_condition("Degraded", "True", "SourceFailing")["message"]
     assert message.startswith("no member gets a price from paid (paid: credential: ")
     network.wait_condition("Ready", "True")

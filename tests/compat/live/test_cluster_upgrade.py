@@ -128,7 +128,7 @@ def test_stop_survives_an_upgrade(cluster, network):
     network.apply(make_network())
     network.wait()
     feed = make_source("feed")
-    network.patch_spec(price={"sources": [feed | {"scale": "100"}]})
+    network.patch_spec(price={"sources": [feed | {"scale": "100"}], "maxRolloutChange": "5%"})
     broken, _ = network.wait_for_stop()
 
     deploy(cluster, CHART, images.NODE.tag)

@@ -306,7 +306,7 @@ def _explain(
     }
     reasons = {error.reason for error in failures.values()}
     reason = reasons.pop() if len(reasons) == 1 else "too_few_sources"
-    # A status shows only the start of a long explanation.
+    # A status shortens a long explanation, so the real failures come first.
     names = sorted(failures, key=lambda name: (is_unlisted(failures[name]), name))
     details = "; ".join(f"{name}: {failures[name]}" for name in names)
     detail = f"{len(counted)} of {needed} required sources" + (f" ({details})" if details else "")

@@ -15,6 +15,7 @@ from typing import Any, Final
 from gossip_price.config.manifest import compare_fields, parse_shared, read_resource
 from gossip_price.config.settings import Settings, SettingsError, parse_settings
 from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.markets.source_keys import is_file_name
 from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.transports import TransportChoice, make_transport_variables
@@ -161,8 +162,8 @@ class HostManifest:
     def _locate(self, secret: str) -> str:
         """Return the file of `name/key`. systemd flattens a directory of credentials with `_`."""
         name, _, key = secret.partition("/")
-        if "/" in key:
-            raise SettingsError([Problem(f"{self._path}: {name}", show(key), "a key without /")])
+        if not is_file_name(key):
+            raise SettingsError([Problem(f"{self._path}: {name}", show(key), "a key, not a path")])
         if self._credentials:
             return str(Path(self._credentials, f"secrets_{name}_{key}"))
         return str(self._path.parent / "secrets" / name / key)

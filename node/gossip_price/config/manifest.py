@@ -8,6 +8,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
+from gossip_price.markets.source_keys import list_refusals
 from gossip_price.network.document import MEMBERS_MAX, Document
 from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.durations import format_duration
@@ -79,7 +80,8 @@ def print_warnings(
     """
     local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
     weaknesses = chain(*review_sources(spec)) if review else ()
-    sources = (*find_unpriced(spec), *make_source_problems(weaknesses))
+    refusals = list_refusals(spec.price.sources)
+    sources = (*find_unpriced(spec), *make_source_problems(chain(refusals, weaknesses)))
     for warning in (*find_deprecations(spec), *sources, *local, *find_resource_warnings(spec)):
         print(f"gossip-price: warning: {locate(warning)}", file=sys.stderr)
 

@@ -17,6 +17,7 @@ from pydantic import (
     AfterValidator,
     BeforeValidator,
     Field,
+    ModelWrapValidatorHandler,
     StrictBool,
     StrictStr,
     ValidationError,
@@ -29,7 +30,8 @@ from pydantic.alias_generators import to_camel
 from gossip_price.markets.chain_markets import Chain
 from gossip_price.markets.conversions import Derived, order_derived
 from gossip_price.markets.presets import PRESETS, customise_preset
-from gossip_price.markets.source_syntax import URL_LENGTH_MAX, Credential, correct_path
+from gossip_price.markets.source_keys import DIRECTORY, VARIABLE_PREFIX
+from gossip_price.markets.source_syntax import REFUSED, URL_LENGTH_MAX, Credential, correct_path
 from gossip_price.markets.sources import ECHOES_MAX, NAME_PATTERN, PATH_LENGTH_MAX, Source, Stream
 from gossip_price.parsing.fields import (
     NEVER_S,
@@ -104,10 +106,14 @@ class CredentialSpec(Part):
         default=None, description="Secret key that contains the value. Not valid in `GP_SOURCES`."
     )
     file: Text | None = Field(
-        default=None, description="Path of a file on the node that contains the value."
+        default=None,
+        description="Path of a file on the node that contains the value. In a manifest, the file"
+        f" must lie directly in a directory named `{DIRECTORY}`.",
     )
     env: Text | None = Field(
-        default=None, description="Environment variable of the node that contains the value."
+        default=None,
+        description="Environment variable of the node that contains the value. In a manifest, its"
+        f" name must start with `{VARIABLE_PREFIX}`.",
     )
 
     @model_validator(mode="before")
@@ -116,10 +122,20 @@ class CredentialSpec(Part):
         if isinstance(value, str | int | float):
             raise make_hidden_error(
                 "the value cannot be written here, because the configuration is not secret; use"
-                " `{env: API_KEY}`, `{file: /path/to/key}` or `{secret: {name: api, key: token}}`",
+                " `{env: SOURCE_KEY_API}`, `{file: /path/to/source-keys/api}` or"
+                " `{secret: {name: api, key: token}}`",
                 is_sentence=True,
             )
         return value
+
+    @model_validator(mode="wrap")
+    @classmethod
+    def _accept_refusal(
+        cls, value: object, handler: ModelWrapValidatorHandler[CredentialSpec]
+    ) -> CredentialSpec:
+        if cls is CredentialSpec and isinstance(value, Mapping) and set(value) == {REFUSED}:
+            return _RefusalSpec.model_validate(value)
+        return handler(value)
 
     def make_credential(self) -> Credential:
         """Convert to a `Credential`. Raises ValueError unless exactly one location is set."""
@@ -138,6 +154,15 @@ class CredentialSpec(Part):
                 " env"
             )
         return given[0]
+
+
+class _RefusalSpec(CredentialSpec):
+    """A manifest's refused credential in GP_SOURCES. Users do not write it, so the CRD lacks it."""
+
+    refused: Text
+
+    def make_credential(self) -> Credential:
+        return Credential(REFUSED, self.refused)
 
 
 class StreamSpec(Part):

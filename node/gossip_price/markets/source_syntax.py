@@ -23,6 +23,8 @@ URL_LENGTH_MAX: Final = 2_000
 TEXT_LENGTH_MAX: Final = 1_024
 #: Locations from which a credential can be read.
 PLACES: Final = ("env", "file", "secret")
+#: The place of a credential that a manifest may not read (see `source_keys`).
+REFUSED: Final = "refused"
 
 #: Aliases may contain Unicode, because exchanges name markets in any language.
 ALIAS: Final = re.compile(r"(?![ |])(?!.*\|\|)[^{}\x00-\x1f\x7f\ud800-\udfff]{1,64}(?<![ |])")
@@ -38,7 +40,7 @@ class Credential(NamedTuple):
     """The location of a secret value, which itself never appears in the configuration.
 
     `place` is `env`, `file` or `secret`. For a Kubernetes Secret, `name` is `name/key`. A file is
-    reread every round.
+    reread every round. If `place` is `REFUSED`, there is no location, and `name` says why.
     """
 
     place: str
@@ -72,7 +74,7 @@ def find_credential_problems(field: str, given: Sequence[tuple[str, Credential]]
         if not _HEADER.fullmatch(name):
             # The name is not shown, because it may mistakenly contain the secret value.
             yield f"{field}: names may contain only letters, digits, - and _"
-        if place not in PLACES or not where:
+        if place not in (*PLACES, REFUSED) or not where:
             yield f"{field}: {name}: expected a value from one of {', '.join(PLACES)}"
 
 

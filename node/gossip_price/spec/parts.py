@@ -27,6 +27,7 @@ from pydantic_core import core_schema
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import BoundsSpec
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
+from gossip_price.markets.source_keys import confine_credentials
 from gossip_price.markets.source_mapping import DerivedPairs, SecretKey, SourceValue
 from gossip_price.network.bands import add_edges
 from gossip_price.network.disagreement import format_basis_points
@@ -66,6 +67,7 @@ from gossip_price.spec.postgres import Managed, PostgresPart
 from gossip_price.spec.pushers import PUSHERS_MAX, PusherPart
 from gossip_price.spec.serving import ApiPart, ReadReplicasPart
 
+BOOTSTRAPS_MAX: Final = 9
 #: The default of `price.maxRolloutChange`, in basis points. The field itself has none, because the
 #: API server would write it into every resource, and a node on a host warns if the field is set.
 MAX_ROLLOUT_CHANGE_BP: Final = 500
@@ -165,7 +167,11 @@ class PricePart(Part):
         " number of seconds.",
     )
     sources: Annotated[
-        tuple[SourceValue, ...], Listed, Field(min_length=1, max_length=SOURCES_MAX)
+        tuple[SourceValue, ...],
+        Listed,
+        Field(min_length=1, max_length=SOURCES_MAX),
+        # Applied while parsing, so that no reader of a manifest sees a forbidden location.
+        AfterValidator(confine_credentials),
     ] = Field(
         default=(PRESETS["coinbase"],),
         description="Price sources that each node queries. An entry is a preset name"
@@ -317,7 +323,7 @@ class NodesPart(SpreadPart):
 class BootstrapPart(SpreadPart):
     """The bootstrap nodes, which provide peer discovery and never sign."""
 
-    replicas: Annotated[StrictInt, Field(ge=0, le=9)] = Field(
+    replicas: Annotated[StrictInt, Field(ge=0, le=BOOTSTRAPS_MAX)] = Field(
         default=1,
         description="Number of bootstrap nodes. It can be 0 if the network file in `documentRef`,"
         " or `access.peers.bootstrap`, names bootstrap peers that run elsewhere. Nodes use an"
@@ -470,8 +476,8 @@ class NetworkSpec(Part):
     )
     deletion_policy: DeletionPolicy = Field(
         default=DeletionPolicy.RETAIN,
-        description="`Retain` keeps the keys, the network file and the managed database's"
-        " password and volume when the PriceNetwork is deleted. `Delete` removes them.",
+        description="`Retain` keeps the keys, the journals, the network file and the managed"
+        " database's password and volume when the PriceNetwork is deleted. `Delete` removes them.",
     )
     paused: StrictBool = Field(
         default=False,

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import replace
+from collections.abc import Callable
 
 from gossip_price.markets.source_syntax import Credential
 from gossip_price.spec.parts import NetworkSpec, PricePart
@@ -18,18 +17,9 @@ def list_secrets(price: PricePart) -> list[Credential]:
 def point_to_files(spec: NetworkSpec, locate: Callable[[str], str]) -> NetworkSpec:
     """Return a copy of `spec` whose sources read each Secret from the file `locate(name/key)`."""
 
-    def point(given: Sequence[tuple[str, Credential]]) -> tuple[tuple[str, Credential], ...]:
-        return tuple((name, files.get(credential, credential)) for name, credential in given)
+    def point(credential: Credential) -> Credential:
+        is_secret = credential.place == "secret"
+        return Credential("file", locate(credential.name)) if is_secret else credential
 
-    price = spec.price
-    files = {secret: Credential("file", locate(secret.name)) for secret in list_secrets(price)}
-    sources = [
-        replace(
-            source,
-            headers=point(source.headers),
-            query=point(source.query),
-            url_key=source.url_key and files.get(source.url_key, source.url_key),
-        )
-        for source in price.sources
-    ]
-    return spec.model_copy(update={"price": price.model_copy(update={"sources": tuple(sources)})})
+    sources = tuple(source.replace_credentials(point) for source in spec.price.sources)
+    return spec.model_copy(update={"price": spec.price.model_copy(update={"sources": sources})})

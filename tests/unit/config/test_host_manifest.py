@@ -126,10 +126,9 @@ def test_secrets_are_files_that_must_exist(environ: dict[str, str], pattern: str
         read(environ, price={"ca": {"name": "company"}}).load_settings(MEMBER)
 
 
-def test_secret_stays_in_its_directory() -> None:
-    source = SOURCE | {"query": {"k": {"secret": {"name": "paid", "key": "../../../any"}}}}
-    with pytest.raises(SettingsError, match="a key without /"):
-        read(price={"sources": [source]}).load_settings(MEMBER)
+def test_refused_credential_is_a_warning(capsys: pytest.CaptureFixture[str]) -> None:
+    read(price={"sources": [SOURCE | {"query": {"k": {"env": "HOME"}}}]}).load_settings(MEMBER)
+    assert "credential k of source own: a manifest may not read env" in capsys.readouterr().err
 
 
 def test_own_sources_need_no_secret_of_the_manifest(caplog: pytest.LogCaptureFixture) -> None:

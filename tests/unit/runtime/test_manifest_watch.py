@@ -100,6 +100,16 @@ async def member(tmp_path, monkeypatch, caplog):
         await one.switch.aclose()
 
 
+async def test_edit_cannot_make_a_source_read_the_signing_key(member):
+    member.start()
+    member.write("new", PAIRS, {"headers": {"X-Key": {"file": GIVEN["GP_SIGNINGKEY_FILE"]}}})
+    member.chain = BOTH
+    assert member.poll() == ["manifest_reloaded"]
+    assert await member.observe(START + 60) == [0, 0]
+    assert all("named source-keys" in one.detail for one in member.switch.current.describe())
+    member.watch.load_saved_settings(BOTH)  # a restart would succeed
+
+
 async def test_edit_applies_when_the_next_epoch_starts_and_not_before(member):
     member.start()
     member.write("new", PAIRS)

@@ -13,7 +13,7 @@ from typing import Final
 from urllib.parse import quote
 
 from gossip_price.markets.presets import PRESETS
-from gossip_price.markets.source_syntax import KEY, Credential
+from gossip_price.markets.source_syntax import KEY, REFUSED, Credential
 from gossip_price.markets.sources import Source
 from gossip_price.parsing.redaction import redact_url
 from gossip_price.pricing.quotes import SourceError
@@ -52,7 +52,7 @@ def hide_keys(text: str, urls: Iterable[str], credentials: Iterable[str]) -> str
 def read_credentials(source: Source) -> Credentials:
     """Read a source's credentials from their environment variables or files.
 
-    Raises `SourceError`, naming the variable or file, if a value is missing or invalid.
+    Raises `SourceError`, naming the variable or file, if a value is refused, missing or invalid.
     """
     return Credentials(
         headers={name: _read(credential) for name, credential in source.headers},
@@ -63,6 +63,8 @@ def read_credentials(source: Source) -> Credentials:
 
 def _read(credential: Credential) -> str:
     place, name = credential
+    if place == REFUSED:
+        raise SourceError("credential", name)
     if place == "env":
         where = f"environment variable {name}"
         if name not in os.environ:

@@ -9,13 +9,10 @@ from pathlib import Path
 from gossip_price.cli.network.changes import Change, Target, find_target
 from gossip_price.config.manifest import parse_shared, read_resource
 from gossip_price.network.document import Document, DocumentError
-from gossip_price.network.pairs import format_pairs
 from gossip_price.spec.parts import NetworkSpec
 
 
-def find_manifest_target(
-    epochs: Sequence[Document], change: Change, path: Path, *, allow_removal: bool
-) -> Target:
+def find_manifest_target(epochs: Sequence[Document], change: Change, path: Path) -> Target:
     """Return the target of the manifest at `path`, overridden by `change`.
 
     A manifest does not name the members, so it decides neither them nor the threshold. Raises
@@ -23,8 +20,6 @@ def find_manifest_target(
     """
     spec = _read_manifest(path, epochs[-1])
     target = find_target(epochs, _add_manifest(change, spec))
-    if not allow_removal:
-        _refuse_removals(path, target)
     wanted = spec.consensus.minimum_signers
     threshold = target.document.minimum_signers
     if wanted in (None, threshold):
@@ -63,20 +58,3 @@ def _add_manifest(change: Change, spec: NetworkSpec) -> Change:
     if "pair_entries" in spec.model_fields_set:
         change = replace(change, pairs=spec.listed_pairs, bands=spec.banded_pairs)
     return replace(change, values={**values, **change.values})
-
-
-def _refuse_removals(path: Path, target: Target) -> None:
-    """Raise DocumentError if the target lacks a pair or a band that consumers may be reading."""
-    before, after = target.origin, target.document
-    pairs = [pair for pair in before.listed_pairs if pair not in after.pair_set]
-    bands = [pair for pair in before.bands if pair in after.pair_set and pair not in after.bands]
-    removed = [
-        f"{label}{format_pairs(names)}"
-        for label, names in (("", pairs), ("the band of ", bands))
-        if names
-    ]
-    if removed:
-        raise DocumentError(
-            f"{path} would remove {' and '.join(removed)}, which consumers may still read; correct"
-            " spec.pairs, or confirm with --allow-removal"
-        )

@@ -627,12 +627,14 @@ spec:
                                 - key
                               file:
                                 type: string
-                                description: Path of a file on the node that contains the value.
+                                description: Path of a file on the node that contains the value. In a
+                                  manifest, the file must lie directly in a directory named `source-keys`.
                                 minLength: 1
                                 maxLength: 1024
                               env:
                                 type: string
                                 description: Environment variable of the node that contains the value.
+                                  In a manifest, its name must start with `SOURCE_KEY_`.
                                 minLength: 1
                                 maxLength: 1024
                             minProperties: 1
@@ -669,12 +671,14 @@ spec:
                                 - key
                               file:
                                 type: string
-                                description: Path of a file on the node that contains the value.
+                                description: Path of a file on the node that contains the value. In a
+                                  manifest, the file must lie directly in a directory named `source-keys`.
                                 minLength: 1
                                 maxLength: 1024
                               env:
                                 type: string
                                 description: Environment variable of the node that contains the value.
+                                  In a manifest, its name must start with `SOURCE_KEY_`.
                                 minLength: 1
                                 maxLength: 1024
                             minProperties: 1
@@ -704,12 +708,14 @@ spec:
                               - key
                             file:
                               type: string
-                              description: Path of a file on the node that contains the value.
+                              description: Path of a file on the node that contains the value. In a manifest,
+                                the file must lie directly in a directory named `source-keys`.
                               minLength: 1
                               maxLength: 1024
                             env:
                               type: string
-                              description: Environment variable of the node that contains the value.
+                              description: Environment variable of the node that contains the value. In
+                                a manifest, its name must start with `SOURCE_KEY_`.
                               minLength: 1
                               maxLength: 1024
                           minProperties: 1
@@ -4495,8 +4501,8 @@ spec:
                       message: must not have a key that the operator or Kubernetes sets
               deletionPolicy:
                 type: string
-                description: '`Retain` keeps the keys, the network file and the managed database''s password
-                  and volume when the PriceNetwork is deleted. `Delete` removes them.'
+                description: '`Retain` keeps the keys, the journals, the network file and the managed
+                  database''s password and volume when the PriceNetwork is deleted. `Delete` removes them.'
                 enum:
                 - Retain
                 - Delete

@@ -53,6 +53,7 @@ def test_new_network_adopts_objects_retained_after_deletion(
         *(f"secret/{identity}" for identity in identities),
         *(f"configmap/{name}-{suffix}" for suffix in ("network", "epochs")),
         *(password, f"persistentvolumeclaim/{name}-postgres"),
+        *(f"persistentvolumeclaim/{one}" for one in identities if one.startswith(f"{name}-node-")),
     }
     label = f"app.kubernetes.io/instance={name}"
     backup = tmp_path / "backup.yaml"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from gossip_price_operator.resources.metadata import RETAINED
 from support.kube.kube_api import OWN, Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet
@@ -20,6 +21,10 @@ async def list_left(api: Api) -> set[str]:
         if found["metadata"]["name"].startswith("eth-")
         and not found["metadata"].get("deletionTimestamp")
     }
+
+
+async def list_claim_uids(api: Api) -> set[str]:
+    return {found["metadata"]["uid"] for found in await api.list("persistentvolumeclaims")}
 
 
 async def wait_left(api: Api, expected: set[str]) -> None:
@@ -58,8 +63,10 @@ async def test_deletion_without_operator_retains_keys_and_data_for_adoption(
             "configmaps/eth-epochs",
             "configmaps/eth-network",
             "persistentvolumeclaims/eth-postgres",
+            *(f"persistentvolumeclaims/{name}" for name in keys),
         },
     )
+    claims = await list_claim_uids(api)
 
     await operator.start()
     await api.create("pricenetworks", make_network())
@@ -70,6 +77,7 @@ async def test_deletion_without_operator_retains_keys_and_data_for_adoption(
     assert (await api.get("secrets", "eth-postgres"))["data"] == password
     for name, held in keys.items():
         assert (await api.get("secrets", name))["data"] == held
+    assert await list_claim_uids(api) == claims
 
 
 async def test_deletion_policy_delete_removes_everything(
@@ -109,6 +117,26 @@ async def test_changing_policy_to_retain_removes_owner_references(
         )
 
     await eventually("the keys have no owner", are_free)
+
+
+async def test_journals_follow_the_policy_also_while_scaled_down(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
+) -> None:
+    await api.create("pricenetworks", make_network(count=5, deletionPolicy="Delete"))
+    await wait_ready(cluster, api)
+    claims = await list_claim_uids(api)
+
+    # The last step removes an owner that was added while the claim was not applied.
+    for count, policy in ((4, "Delete"), (4, "Retain"), (4, "Delete"), (5, "Retain")):
+        spec = {"nodes": {"count": count}, "deletionPolicy": policy}
+        await api.change("pricenetworks", "eth", {"spec": spec})
+        await wait_ready(cluster, api)
+        assert ("eth-node-4" in await api.list_names("deployments")) == (count == 5)
+        for found in await api.list("persistentvolumeclaims"):
+            metadata = found["metadata"]
+            assert bool(metadata.get("ownerReferences")) == (policy == "Delete")
+            assert (RETAINED.items() <= metadata["annotations"].items()) == (policy == "Retain")
+    assert await list_claim_uids(api) == claims
 
 
 async def test_postgres_image_of_other_major_version_is_rejected(

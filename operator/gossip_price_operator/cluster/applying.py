@@ -201,7 +201,7 @@ class Writer:
         return made
 
     async def patch_metadata(self, live: Manifest, changes: Manifest, why: str) -> None:
-        """Set labels and annotations, and remove those that are None whoever owns them."""
+        """Merge `changes` into the metadata. None removes an entry, whoever has set it."""
         key = get_key(live)
         body = {"metadata": {**changes, "uid": live["metadata"]["uid"]}}
         patch = partial(self._kube.patch, key[0], self._gathered.namespace, key[1], body)

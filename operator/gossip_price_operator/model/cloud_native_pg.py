@@ -53,6 +53,20 @@ def get_app_secret(cluster: str) -> str:
     return f"{cluster}-app"
 
 
+def list_login_secrets(cluster: str, live: Manifest | None) -> list[str]:
+    """Return the Secrets that give access to a Cluster. Without `live`, only the generated ones."""
+    spec = (live or {}).get("spec") or {}
+    roles = (spec.get("managed") or {}).get("roles") or ()
+    given = (
+        _get_name(spec, "superuserSecret"),
+        _get_name(_get_bootstrap(spec), "secret"),
+        *(_get_name(role, "passwordSecret") for role in roles),
+    )
+    # The CA's key can issue client certificates.
+    generated = (f"{cluster}-{suffix}" for suffix in ("superuser", "replication", "ca"))
+    return [get_app_secret(cluster), *generated, *filter(None, given)]
+
+
 def read_cluster(live: Manifest) -> Cluster:
     """Summarise a Cluster, with CloudNativePG's defaults for the fields that it omits."""
     metadata = live["metadata"]

@@ -81,7 +81,8 @@ async def ensure_identities(
     numbers = sorted({*range(inputs.spec.nodes.count), *deployed} - leaving.keys())
     wanted = {number: get_node_secret(inputs.network, number) for number in numbers}
     secret_names = list(dict.fromkeys([*list_key_secrets(inputs.network), *wanted.values()]))
-    await gather_named(kube, gathered, ((k.SECRET, name) for name in secret_names))
+    mounted = [known.secret_name for known in deployed.values() if known is not None]
+    await gather_named(kube, gathered, ((k.SECRET, name) for name in secret_names + mounted))
     network_id = _find_network_id(gathered, secret_names, file) or secrets.token_bytes(32)
     id_text = "0x" + network_id.hex()
 
@@ -207,7 +208,8 @@ def _follow(
     identity = follow_key(identity, list_addresses(recent), *get_records(gathered, name))
     if known is None or known.member == identity.member:
         return identity
-    return replace(identity, replaces=known.member)
+    has_secret = gathered.get(k.SECRET, known.secret_name) is not None
+    return replace(identity, replaces=known.member, has_replaced_secret=has_secret)
 
 
 def _find_network_id(

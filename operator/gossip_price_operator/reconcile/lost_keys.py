@@ -61,9 +61,26 @@ def find_lost(
     accounted.update(_list_former_keys(gathered, inputs.name, nodes.keys() | deployed.keys()))
     unaccounted = [member for member in members if member.address not in accounted]
     missing = [number for number in wanted if number not in nodes and number not in lost]
-    for number, member in zip(missing, unaccounted, strict=False):
+    for number, member in _match_members(gathered, inputs.name, missing, unaccounted).items():
         lost[number] = Identity(wanted[number], member.peer_id, member.address)
     return lost
+
+
+def _match_members(
+    gathered: Gathered, network: str, numbers: Sequence[int], members: Iterable[Member]
+) -> dict[int, Member]:
+    """Give each node the member whose journal it has, and the other nodes the remaining members.
+
+    Any other member would look like a change of keys, which deletes the journal.
+    """
+    remaining = {member.address: member for member in members}
+    matched = {}
+    for number in numbers:
+        keys = list_recorded_keys(gathered.get(k.VOLUME_CLAIM, names.node(network, number)))
+        if keys and keys[0] in remaining:
+            matched[number] = remaining.pop(keys[0])
+    unmatched = [number for number in numbers if number not in matched]
+    return matched | dict(zip(unmatched, remaining.values(), strict=False))
 
 
 def _is_lost(

@@ -21,6 +21,7 @@ from gossip_price_operator.cluster.gather import Gathered, gather_named
 from gossip_price_operator.cluster.kube import Kube
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Blocker, Manifest
+from gossip_price_operator.reconcile.journal_owners import list_journal_claims
 from gossip_price_operator.resources.keys import CREATED_FOR, list_key_secrets
 from gossip_price_operator.resources.network_file import read_network_file
 
@@ -181,6 +182,10 @@ async def _check_retained(
         resets.append("delete that claim with its stored prices")
     if not found:
         return None
+    if journals := list_journal_claims(gathered, name):
+        # A node refuses the journal that its key kept for another network.
+        listed = _format_names(sorted(live["metadata"]["name"] for live in journals))
+        resets.append(f"delete PersistentVolumeClaim {listed} with the journals")
     return Blocker(
         "RecordMissing",
         f"{' and '.join(found)}, but its epochs are not in ConfigMap {names.epochs_record(name)},"
@@ -195,6 +200,6 @@ def _get_annotations(live: Manifest | None) -> dict[str, str]:
     return {} if metadata.get("deletionTimestamp") else metadata.get("annotations") or {}
 
 
-def _format_names(secrets: list[str]) -> str:
-    more = len(secrets) - _LISTED_MAX
-    return ", ".join(secrets[:_LISTED_MAX]) + (f" (and {more} more)" if more > 0 else "")
+def _format_names(objects: list[str]) -> str:
+    more = len(objects) - _LISTED_MAX
+    return ", ".join(objects[:_LISTED_MAX]) + (f" (and {more} more)" if more > 0 else "")

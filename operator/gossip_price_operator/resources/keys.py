@@ -20,7 +20,7 @@ from gossip_price.network.keys import (
     parse_secret,
 )
 from gossip_price.spec.keys import KeySecret, list_secret_keys
-from gossip_price.spec.parts import DeletionPolicy, PriceNetwork
+from gossip_price.spec.parts import PriceNetwork
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import Identity, Inputs, Manifest
 from gossip_price_operator.resources.metadata import make_metadata
@@ -99,7 +99,7 @@ def _make_secret(
             component,
             number=number,
             annotations={**annotations, CREATED_FOR: inputs.uid},
-            is_owned=inputs.spec.deletion_policy is DeletionPolicy.DELETE,
+            is_owned=inputs.owns_data,
         ),
         "type": "Opaque",
         "immutable": True,
@@ -128,7 +128,7 @@ def make_secret_metadata(
             component,
             number=number,
             annotations=make_identity_annotations(identity),
-            is_owned=inputs.spec.deletion_policy is DeletionPolicy.DELETE and not is_given,
+            is_owned=inputs.owns_data and not is_given,
             inherits=is_generated,
         ),
     }

@@ -15,7 +15,6 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from gossip_price.parsing.quantities import GIB, MIB, parse_quantity
-from gossip_price.spec.parts import DeletionPolicy
 from gossip_price.spec.postgres import Managed
 from gossip_price_operator.model import names
 from gossip_price_operator.model.database_roles import DATABASE, GETENV, get_role, make_roles_script
@@ -113,7 +112,7 @@ def _make_retained_metadata(
         name,
         names.POSTGRES,
         annotations=annotations,
-        is_owned=inputs.spec.deletion_policy is DeletionPolicy.DELETE,
+        is_owned=inputs.owns_data,
     )
 
 

@@ -2092,13 +2092,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -2387,13 +2383,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -2680,13 +2672,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -2975,13 +2963,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -3268,13 +3252,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -3563,13 +3543,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -3856,13 +3832,9 @@ metadata:
   annotations:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: treasury
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce

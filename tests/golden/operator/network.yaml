@@ -1219,13 +1219,9 @@ metadata:
     gossip-price.io/node: '0'
   annotations:
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: eth-usd
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -1444,13 +1440,9 @@ metadata:
     gossip-price.io/node: '1'
   annotations:
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: eth-usd
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -1669,13 +1661,9 @@ metadata:
     gossip-price.io/node: '2'
   annotations:
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: eth-usd
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce
@@ -1894,13 +1882,9 @@ metadata:
     gossip-price.io/node: '3'
   annotations:
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
-  ownerReferences:
-  - apiVersion: gossip-price.io/v1alpha1
-    kind: PriceNetwork
-    name: eth-usd
-    uid: 7e0c2f4e-0000-4000-8000-000000000001
-    controller: true
-    blockOwnerDeletion: false
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec:
   accessModes:
   - ReadWriteOnce

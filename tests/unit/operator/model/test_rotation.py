@@ -127,9 +127,14 @@ async def test_new_key_joins_no_epoch_until_its_node_works() -> None:
 async def test_replaced_member_is_not_degraded_but_can_cost_the_quorum() -> None:
     cluster = await start(nodes={"count": 3})
     old = cluster.server.objects[k.SECRET, "eth-node-2"]["metadata"]["annotations"][names.ADDRESS]
+    del cluster.server.objects[k.SECRET, "eth-node-2"]  # A lost key needs no spare member.
+    cluster.down = {"eth-node-2"}
+    cluster.settle()
     cluster.set_keys(cluster.add_keys(2, 20))
     await cluster.reconcile()
-    assert "prices stop until an epoch" in cluster.conditions["Reconciling"]["message"]
+    cluster.down = set()
+    cluster.settle()
+    assert cluster.count_margin(cluster.chain.newest, set()) == -1
     silent = replace(make_health(cluster.now_s, 10), degraded=(MemberProblem(old, "is silent"),))
     cluster.health = dict.fromkeys(range(3), silent)
     await cluster.reconcile()
@@ -137,6 +142,24 @@ async def test_replaced_member_is_not_degraded_but_can_cost_the_quorum() -> None
     assert "a key is being rotated" in cluster.conditions["PricesFlowing"]["message"]
     cluster.health = {}
     await cluster.finish()
+
+
+@pytest.mark.parametrize(("count", "quorum"), [(1, 1), (2, 2), (3, 2), (3, 3), (4, 3), (4, 4)])
+async def test_running_key_is_replaced_only_if_the_others_can_sign_the_handover(count, quorum):
+    cluster = await start(nodes={"count": count}, consensus={"minimumSigners": quorum})
+    entry = cluster.add_keys(0, 20)
+    cluster.set_keys(entry)
+    if count == quorum:
+        for cluster.down in (set(), {"eth-node-0"}, set()):  # An eviction loses no key.
+            cluster.settle()
+            await cluster.reconcile(3)
+            assert cluster.conditions["Stalled"]["reason"] == "RotationWithoutSpare"
+            assert cluster.count_margin(cluster.chain.newest, set()) == 0
+        cluster.set_keys(nodes={"count": 5}, consensus={"minimumSigners": 4})  # the remedy
+        await cluster.finish()
+        cluster.set_keys(entry)
+    assert await cluster.finish() >= 0
+    assert entry["address"] in list_members(cluster)
 
 
 async def test_key_cannot_move_to_another_node_that_still_runs_with_it() -> None:

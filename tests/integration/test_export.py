@@ -7,6 +7,7 @@ import socket
 import sys
 from decimal import Decimal
 from pathlib import Path
+from types import SimpleNamespace
 
 import pyarrow.parquet as pq
 import pytest
@@ -28,7 +29,7 @@ from gossip_price.network.keys import format_address
 from gossip_price.proofs.packed import pack_report
 from support.api.api_node import ApiNode
 from support.export import exported
-from support.export.exported import EPOCHS, FIRST, HANDOVER, REPORTS, ROWS, TRUST, export
+from support.export.exported import EPOCHS, FIRST, HANDOVER, REPORTS, ROWS, SECOND, TRUST, export
 from support.localnet.live_network import make_environment
 from support.postgres.stored_history import store_rows
 from support.protocol.networks import make_network
@@ -238,6 +239,94 @@ async def test_rows_that_the_node_omits_or_cannot_read_fail_the_export(
     assert await export(tmp_path / "prices.csv", "--url", node.url) == 2
     assert "status 503" in capsys.readouterr().err
     assert not list(tmp_path.iterdir())
+
+
+@pytest.fixture
+def clock(monkeypatch):
+    """The export's clock, at which the first ten rounds must have settled."""
+    clock = SimpleNamespace(time=lambda: FIRST.round(9) + SECOND.document.settling_window)
+    monkeypatch.setattr(command, "time", clock)
+    return clock
+
+
+def read_summary(capsys):
+    """Return the lines that follow the number of prices."""
+    _, _, summary = capsys.readouterr().err.partition("gossip-price export: wrote ")
+    return [line.strip() for line in summary.splitlines()[1:]]
+
+
+@pytest.mark.parametrize("suffix", ["csv", "jsonl", "parquet"])
+async def test_summary_names_the_lost_periods_from_a_database_and_a_node(
+    suffix, source, sql, node, clock, tmp_path, capsys
+):
+    lost = [FIRST.round(index) for index in (0, 2, 3)]  # on both sides of the epoch change
+    await sql.execute("DELETE FROM prices WHERE round = ANY($1)", lost)
+    node.table.rows.clear()
+    node.table.add(*(row for row in ROWS if row.report.round not in lost))
+    for options in (source, ("--url", node.url)):
+        assert await export(tmp_path / f"prices.{suffix}", "--force", *options) == 0
+        assert read_summary(capsys) == [
+            "range: 2027-01-16T00:00:00Z until 2027-01-16T00:02:30Z",
+            "scheduled rounds without a row: 7 of 10",
+            "longest periods without a row:",
+            "2027-01-16T00:01:30Z until 2027-01-16T00:02:30Z (1m, 4 rounds)",
+            "2027-01-16T00:00:30Z until 2027-01-16T00:01:00Z (30s, 2 rounds)",
+            "2027-01-16T00:00:00Z until 2027-01-16T00:00:15Z (15s, 1 round)",
+        ]
+        limits = (f"--since={FIRST.round(4)}", f"--until={FIRST.round(6)}")
+        assert await export("-", *options, *limits, "--no-proofs") == 0
+        assert read_summary(capsys) == [
+            "range: 2027-01-16T00:01:00Z until 2027-01-16T00:01:30Z",
+            "scheduled rounds without a row: 0 of 2",
+        ]
+
+
+async def test_compacted_round_without_the_selected_pair_has_no_row(source, sql, clock, capsys):
+    await store_rows(source[1], list(EPOCHS), SECOND.rows(SECOND.signed(3, prices=(1, 0, 1))))
+    async with sql.transaction():
+        await compact_batch(sql, 0, INTEGER_MAX, lambda: asyncio.sleep(0))
+    for pairs, missing in (("ETH-USD", 4), ("ETH-USD,BTC-USD", 3)):
+        assert await export("-", *source, "--pairs", pairs) == 0
+        assert f"scheduled rounds without a row: {missing} of 10" in read_summary(capsys)
+
+
+async def test_omitted_round_is_counted_and_a_failed_export_has_no_summary(
+    source, sql, clock, capsys
+):
+    await sql.execute("UPDATE prices SET price = 1 WHERE round = $1", FIRST.round(2))
+    assert await export("-", *source) == 1
+    assert "without a row" not in capsys.readouterr().err
+    assert await export("-", *source, "--skip-invalid") == 0
+    assert "scheduled rounds without a row: 5 of 10" in read_summary(capsys)
+
+
+async def test_rounds_that_settle_during_the_export_are_not_missing(
+    source, clock, capsys, monkeypatch
+):
+    open_source = command._open_source
+
+    def open_slowly(*arguments):
+        clock.time = lambda: FIRST.round(1_000)
+        return open_source(*arguments)
+
+    monkeypatch.setattr(command, "_open_source", open_slowly)
+    assert await export("-", *source) == 0
+    assert "scheduled rounds without a row: 4 of 10" in read_summary(capsys)
+
+
+async def test_format1_rounds_are_counted_by_their_own_epochs(empty_url, capsys):
+    await restore_database(empty_url)
+    for _ in ("before the migration", "after it"):
+        assert await export("-", "--database", empty_url, "--until=1798197520") == 0
+        # Seven rounds of 5 s, of which the last three are stored, and three of 10 s.
+        assert read_summary(capsys) == [
+            "range: 2026-12-25T11:17:35Z until 2026-12-25T11:18:40Z",
+            "scheduled rounds without a row: 6 of 10",
+            "longest periods without a row:",
+            "2026-12-25T11:17:35Z until 2026-12-25T11:17:55Z (20s, 4 rounds)",
+            "2026-12-25T11:18:20Z until 2026-12-25T11:18:40Z (20s, 2 rounds)",
+        ]
+        await migrate(empty_url)
 
 
 @pytest.mark.slow

@@ -131,6 +131,11 @@ class Document(
         return self.interval + self.overtime + self.skew
 
     @cached_property
+    def settling_window(self) -> int:
+        """Seconds from the start of a round until its report, if it has one, must have settled."""
+        return self.voting_window + self.settle_cap
+
+    @cached_property
     def pair_set(self) -> frozenset[str]:
         """The pairs, for membership tests."""
         return frozenset(self.pairs)

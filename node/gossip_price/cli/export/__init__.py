@@ -8,13 +8,16 @@ from __future__ import annotations
 import argparse
 import signal
 import sys
+import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, suppress
 from itertools import groupby
 from typing import TYPE_CHECKING, Final
 
+from gossip_price.cli.export.coverage import Coverage, CoverageCounter
 from gossip_price.cli.export.output import FORMATS, OutputError, choose_writer
 from gossip_price.cli.export.progress import show_progress
+from gossip_price.cli.export.schedule import Schedule
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.parsers import TIME_HELP, parse_first_round
 from gossip_price.cli.shared_options import DATABASE_DEFAULT, add_pairs_option, find_database_url
@@ -87,8 +90,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.epilog = (
         "Every price is verified before it is written. Without --trust or --network, the list of"
         " members comes from the same database or node as the prices, so a forgery of both would"
-        " pass. Exit codes: 0 the export is complete, except for any period that a warning"
-        " names; 1 a row failed verification; 2 the export could not run;"
+        " pass. The summary on standard error counts the scheduled rounds that have no row, and"
+        " names the three longest such periods. Exit codes: 0 the export finished, even if rounds"
+        " have no row; 1 a row failed verification; 2 the export could not run;"
         " 130 it was interrupted."
     )
 
@@ -101,7 +105,7 @@ def run(options: argparse.Namespace) -> int:
     rows = _Rows(skip_invalid=options.skip_invalid)
     try:
         with exiting_cleanly():
-            _export(options, rows)
+            coverage = _export(options, rows)
     except StopError:
         return _report(f"{left}; pass --skip-invalid to omit the rows that fail", INVALID)
     except KeyboardInterrupt:
@@ -118,7 +122,7 @@ def run(options: argparse.Namespace) -> int:
     summary = f"wrote {rows.count:,} price{'' if rows.count == 1 else 's'} to {target}"
     if rows.skipped:
         summary += f", and omitted up to {rows.skipped:,} that failed verification"
-    return _report(summary, EXPORTED)
+    return _report("\n  ".join([summary, *coverage.to_lines()]), EXPORTED)
 
 
 def _report(message: str, code: int) -> int:
@@ -127,17 +131,20 @@ def _report(message: str, code: int) -> int:
     return code
 
 
-def _export(options: argparse.Namespace, rows: _Rows) -> None:
+def _export(options: argparse.Namespace, rows: _Rows) -> Coverage:
     selection = Selection(options.since, options.until, frozenset(options.pairs))
     if options.since is not None and options.until is not None and options.since >= options.until:
         raise UncheckableError("--since must be earlier than --until")
     write = choose_writer(options.file, options.format)
     trust = read_trust(options)
+    # Rounds that settle while the export runs are not in it, and must not count as missing.
+    started_s = int(time.time())
     with ExitStack() as stack:
         file = stack.enter_context(open_output(options.file, force=options.force))
         source = stack.enter_context(_open_source(options, trust, selection))
         epochs = _list_trusted(source, trust)
         _require_pairs(selection, epochs, source.place)
+        counter = CoverageCounter(Schedule(epochs, selection.pairs), selection, started_s)
         last = source.find_last_round(selection)
         advance = stack.enter_context(show_progress(last, is_wanted=not file.isatty()))
         outcomes = verify_stored(
@@ -147,11 +154,12 @@ def _export(options: argparse.Namespace, rows: _Rows) -> None:
             "values" if options.no_proofs else "all",
             selection.pairs,
         )
-        cells = rows.select(stack.enter_context(closing(outcomes)), advance)
+        cells = rows.select(stack.enter_context(closing(outcomes)), counter, advance)
         if options.no_proofs:
             write(file, VALUE_COLUMNS, cells)
         else:
             write(file, COLUMNS, attach_epochs(cells, epochs))
+    return counter.finish()
 
 
 def _open_source(
@@ -203,7 +211,10 @@ class _Rows:
         self._skip_invalid = skip_invalid
 
     def select(
-        self, outcomes: Iterable[Proven | Failure], advance: Callable[[int, int], None]
+        self,
+        outcomes: Iterable[Proven | Failure],
+        counter: CoverageCounter,
+        advance: Callable[[int, int], None],
     ) -> Iterator[Cells]:
         """Yield each round's prices by pair, once even if both tiers have them."""
         for round_, group in groupby(self._keep_proven(outcomes), lambda one: one.round):
@@ -211,6 +222,8 @@ class _Rows:
             for _, cells in sorted(by_id.items(), key=lambda one: (one[1][1], one[0])):
                 yield cells
             self.count += len(by_id)
+            if by_id:  # a compacted report may have none of the selected pairs
+                counter.take_round(round_)
             advance(round_, self.count)
 
     def _keep_proven(self, outcomes: Iterable[Proven | Failure]) -> Iterator[Proven]:

@@ -25,10 +25,12 @@ EXAMPLES: Final = {
     "network next": "data/network.json --add-pair SOL-USD --dry-run",
     "network show": "data/network.json --json",
     "network update": "network.json --url http://127.0.0.1:8080",
+    "network wait": "network.json --url http://127.0.0.1:8080",
     "migrate": "--database postgresql://prices_owner@localhost/prices",
     "compact": "--database postgresql://prices_owner@localhost/prices --compact-after 6h",
     "backup": "eth-usd --namespace prices --output eth-usd.zip",
     "restore": "eth-usd.zip --namespace prices",
+    "chain": "--chain http://127.0.0.1:8545",
     "deploy": "--chain http://127.0.0.1:8545 --key wallet.key --network data/network.json"
     " --url http://127.0.0.1:8081 --feed ETH-USD",
     "check-deployment": '--chain http://127.0.0.1:8545 --contract "$CONTRACT"'

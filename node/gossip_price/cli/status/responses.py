@@ -41,6 +41,10 @@ class UnreachableError(Exception):
     """The node gave no usable response. The message is written for the user."""
 
 
+class InvalidUrlError(UnreachableError):
+    """No request was sent, because the node's URL or that of its proxy is invalid."""
+
+
 class FetchedOverview(Overview, frozen=True):
     """The overview of the node at `url`. `raw` has the complete JSON of `network` and `status`."""
 
@@ -56,7 +60,7 @@ def fetch_overview(url: str) -> FetchedOverview:
     try:
         node = BlockingNode(url, TIMEOUT_S, RESPONSE_BYTES_MAX)
     except ValueError as error:
-        raise UnreachableError(str(error)) from None
+        raise InvalidUrlError(str(error)) from None
     with closing(node):
         try:
             overview = _decode(node, node.get("network"), node.get("status"))

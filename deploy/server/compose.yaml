@@ -9,6 +9,8 @@
 #   PEER_ADDRESS     where the server accepts other members
 #   HTTP_ADDRESS     where it serves the node's API and dashboard
 #   PUSHER_ADDRESS   where it serves the pusher's status
+#
+# ./manage also writes a COMPOSE_PROJECT_NAME there, which replaces this name.
 name: gossip-price-server
 
 x-service: &service
@@ -129,19 +131,19 @@ services:
       - |
         exec 9</srv/wallet
         flock --nonblock 9 || { echo "the wallet is in use; run ./manage deploy, one at a time" >&2; exit 1; }
-        exec gossip-price deploy --chain-file rpc-url --key signing.key --fee-max "$$FEE_MAX" \
+        exec gossip-price deploy --chain-file rpc-url --key signing.key --fee-max "$${FEE_MAX:-100}" \
           --record deployment.json --url http://node:8080 \
           --network /srv/network/network.json -f /config/manifest.yaml "$$@"
       - deploy
     environment:
-      FEE_MAX: ${FEE_MAX:-100}
+      FEE_MAX: ${FEE_MAX:-}  # ./manage deploy checks whether it is set
     working_dir: /srv/wallet
     volumes:
       - *config
       - network:/srv/network:ro
       - wallet:/srv/wallet
 
-  # Runs a gossip-price command next to the network file, such as `network next`. It sees no secret.
+  # Runs a gossip-price command next to the network file, such as `network show`. It sees no secret.
   cli:
     <<: *tool
     working_dir: /srv/network
@@ -149,7 +151,7 @@ services:
       - *config
       - network:/srv/network
 
-  # ./manage generates the keys and passwords in this container, and backs up and restores the keys.
+  # ./manage generates the keys and passwords in this container, and saves and replaces the keys.
   setup:
     <<: *tool
     network_mode: none
@@ -158,13 +160,14 @@ services:
       - network:/srv/network
       - owner:/srv/owner
       - passwords:/srv/passwords
+      - journal:/var/lib/gossip-price
 
 volumes:
   # These three cannot be recreated, so `docker compose down --volumes` must not delete them. That
   # makes them external, and ./manage creates them.
   member:     # the member's keys, and the node's database URL
     {external: true, name: "${COMPOSE_PROJECT_NAME}_member"}
-  network:    # the network file
+  network:    # the network file, and a copy of the handovers
     {external: true, name: "${COMPOSE_PROJECT_NAME}_network"}
   wallet:     # the wallet's key, the chain's RPC URL and the deployment record
     {external: true, name: "${COMPOSE_PROJECT_NAME}_wallet"}

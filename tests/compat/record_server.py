@@ -12,7 +12,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from compat.source_tree import RELEASES
-from e2e.one_server import open_outside, open_server
+from e2e.one_server import find_prices, open_outside, open_server
 
 
 def main():
@@ -25,7 +25,9 @@ def main():
         open_server("acme", Path(scratch), outside) as server,
     ):
         server.set_up()
-        shutil.copyfile(server.back_up(), target)
+        archive = server.back_up()
+        shutil.copyfile(archive, target)
+        shutil.copyfile(find_prices(archive), find_prices(target))
 
 
 if __name__ == "__main__":

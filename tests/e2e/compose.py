@@ -40,4 +40,4 @@ class ComposeProject:
 
     def remove(self) -> None:
         """Delete the project's containers, volumes and network."""
-        self.run("--profile=*", "down", "--volumes", "--timeout=1")
+        self.run("--profile=*", "down", "--volumes", "--remove-orphans", "--timeout=1")

@@ -49,7 +49,12 @@ _ORDER: Final = (
     "test_drain",
 )
 #: These files do not use the shared cluster. They run first, so that it takes no CPU from them.
-_CONTAINERS: Final = ("test_compose", "test_one_server", "test_publishing")
+_CONTAINERS: Final = (
+    "test_compose",
+    "test_one_server",
+    "test_one_server_recovery",
+    "test_publishing",
+)
 _CLUSTER = pytest.StashKey[Cluster]()
 _START_TIME: Final = time.monotonic()
 

@@ -10,11 +10,13 @@ local API instead of exchanges, and rounds of five seconds.
 
 from __future__ import annotations
 
+import io
 import json
 import os
 import re
 import shutil
 import subprocess
+import tarfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from ipaddress import ip_network
@@ -68,13 +70,13 @@ class Outside:
         call = {"method": "anvil_setBalance", "params": [address, hex(wei)]}
         assert "error" not in httpx.post(self.rpc, json={"jsonrpc": "2.0", "id": 1, **call}).json()
 
-    def read_manifest(self) -> str:
+    def read_manifest(self, interval_s: int) -> str:
         url = f"{self.api}/v2/exchange-rates?currency={{base}}"
         source = {"name": "local", "url": url, "path": ["data", "rates", "{quote}"]}
         edits = {
             "[coinbase, kraken, bitstamp]": json.dumps([source]),
             "minSources: 2": "minSources: 1\n  consensus: {settle: 2s}",
-            "interval: 1m": "interval: 5s",
+            "interval: 1m": f"interval: {interval_s}s",
         }
         return manual.read_block(GUIDE, "Write the manifest", edits=edits, language="yaml")
 
@@ -112,15 +114,15 @@ class Server:
         self.home = parent / name
         self.clone = self.home / "gossip-price"
         self.directory = self.clone / "deploy" / "server"
-        _copy_checkout(self.clone)
+        self.pull()
         self.ports = like.ports if like else [next(outside.ports) for _ in range(3)]
         self.node_url, self.pusher_url = (f"http://127.0.0.1:{port}" for port in self.ports[:2])
         project = (
             like.compose.name if like else f"gossip-price-{name}-{os.getpid()}-{self.ports[0]}"
         )
         variables = {"POSTGRES_IMAGE": images.get_postgres()}
-        files = [self.directory / "compose.yaml"]
-        self.compose = ComposeProject(files, variables | {"COMPOSE_PROJECT_NAME": project})
+        self._compose_variables = variables
+        self.use_project(project)
         cast = next(find_anvil().parents[2].glob("cast-linux-*/bin"))
         self.variables = variables | {
             "HOME": str(self.home),
@@ -132,6 +134,24 @@ class Server:
         self.feed = like.feed if like else ""
         self.wallet = like.wallet if like else ""
         self.trusted_hash = like.trusted_hash if like else ""
+
+    def pull(self) -> None:
+        """Copy what the image and the project need, without this checkout's own ignored files."""
+        options = "--cached", "--others", "--exclude-standard"
+        for name in run("git", "ls-files", *options, *_CHECKOUT, *_BUILD_FILES).splitlines():
+            (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, self.clone / name)
+
+    def use_project(self, name: str) -> None:
+        """Inspect and later destroy the project of this name."""
+        variables = self._compose_variables | {"COMPOSE_PROJECT_NAME": name}
+        self.compose = ComposeProject([self.directory / "compose.yaml"], variables)
+
+    def rename_default_project(self) -> str:
+        """Make this server's name the clone's default, as this host may have a real server."""
+        for file in (self.directory / "compose.yaml", *self.directory.glob("lib/*.sh")):
+            file.write_text(file.read_text().replace("gossip-price-server", self.compose.name))
+        return self.compose.name
 
     def avoid_defaults(self) -> None:
         """Replace the default ports and project name, which may be in use on this host."""
@@ -159,10 +179,10 @@ class Server:
             check_output(GUIDE, heading, output, *shown, number=number)
         return output
 
-    def set_up(self) -> None:
+    def set_up(self, interval_s: int = 5) -> None:
         """Follow the guide from the manifest to a feed with a price."""
         self.avoid_defaults()
-        (self.home / "manifest.yaml").write_text(self.outside.read_manifest())
+        (self.home / "manifest.yaml").write_text(self.outside.read_manifest(interval_s))
         created = self.follow("Set up the server", "trusted hash")
         self.trusted_hash = find_value("trusted hash", created)
         self.wait_for_status("\nhealthy")
@@ -211,6 +231,29 @@ class Server:
     def back_up(self) -> Path:
         return Path(self.follow("Back up").splitlines()[-1])
 
+    def list_archives(self) -> list[Path]:
+        """Return the archives that `manage` has saved by itself, oldest first."""
+        return sorted(self.home.glob("gossip-price-backups/*/*.tar.gz"), key=lambda one: one.name)
+
+    def query(self, statement: str) -> list[str]:
+        psql = "psql", "--username=prices_reader", "--dbname=prices", "-tAc", statement
+        return self.compose.run("exec", "-T", "postgres", *psql).splitlines()
+
+    def change(self, statement: str) -> None:
+        psql = "psql", "--username=prices_owner", "--dbname=prices", "-c", statement
+        self.compose.run("exec", "-T", "postgres", *psql)
+
+    def refuse(self, command: str, message: str, typed: str = "") -> str:
+        code, output = self.attempt(command, typed)
+        assert code != 0, output
+        assert message in output
+        return output
+
+    def read_verified_price(self) -> str:
+        """Verify a current price from the hash that the first epoch had."""
+        options = "--url", self.node_url, "--trust", self.trusted_hash
+        return run(find_script("gossip-price"), "price", "ETH-USD", *options)
+
     def destroy(self) -> None:
         self.compose.remove()
         volumes = (f"{self.compose.name}_{name}" for name in ("member", "network", "wallet"))
@@ -235,9 +278,21 @@ def find_value(label: str, output: str) -> str:
     return re.findall(rf"^{label} +(0x[0-9a-fA-F]+)", output, re.MULTILINE)[-1]
 
 
-def _copy_checkout(clone: Path) -> None:
-    """Copy what the image and the project need, without this checkout's own ignored files."""
-    options = "--cached", "--others", "--exclude-standard"
-    for name in run("git", "ls-files", *options, *_CHECKOUT, *_BUILD_FILES).splitlines():
-        (clone / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, clone / name)
+def find_prices(archive: Path) -> Path:
+    """Return the prices file that `./manage backup` saved with an archive."""
+    return archive.with_name(archive.name.replace(".tar.gz", ".prices.dump"))
+
+
+def read_archive(path: Path | str) -> dict[str, bytes]:
+    with tarfile.open(path) as archive:
+        files = (one for one in archive if one.isfile())
+        return {one.name.removeprefix("./"): archive.extractfile(one).read() for one in files}
+
+
+def write_archive(path: Path, files: dict[str, bytes]) -> None:
+    with tarfile.open(path, "w:gz") as archive:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size = len(content)
+            entry.mode = 0o600 if name.endswith(".key") else 0o644
+            archive.addfile(entry, io.BytesIO(content))

@@ -5,14 +5,12 @@ Docker, Compose, Postgres and anvil are real. `one_server.py` says what is repla
 
 from __future__ import annotations
 
-import io
 import itertools
 import json
 import os
 import re
 import shutil
 import signal
-import tarfile
 import threading
 import time
 from contextlib import ExitStack
@@ -26,17 +24,21 @@ from e2e import measured
 from e2e.one_server import (
     FUNDS,
     GUIDE,
+    find_prices,
     find_value,
     get_status,
     open_outside,
     open_server,
+    read_archive,
     read_block,
+    write_archive,
 )
 from e2e.programs import find_script, run
 from e2e.waiting import eventually
 from support import manual
 from support.localnet.guide import check_output
 
+POSTGRES = "docker compose exec -T postgres"
 SERVICES = ("node", "postgres", "pusher")
 BACKED_UP = {
     "member/signing.key",
@@ -98,35 +100,8 @@ def switch():
         listener.shutdown()
 
 
-def read_archive(path):
-    with tarfile.open(path) as archive:
-        files = (one for one in archive if one.isfile())
-        return {one.name.removeprefix("./"): archive.extractfile(one).read() for one in files}
-
-
-def write_archive(path, files):
-    with tarfile.open(path, "w:gz") as archive:
-        for name, content in files.items():
-            entry = tarfile.TarInfo(name)
-            entry.size = len(content)
-            archive.addfile(entry, io.BytesIO(content))
-
-
-def refuse(server, command, message, typed=""):
-    code, output = server.attempt(command, typed)
-    assert code != 0, output
-    assert message in output
-    return output
-
-
 def read_passwords(server):
     return server.compose.run("exec", "-T", "postgres", "sh", "-c", "cat /srv/passwords/*").split()
-
-
-def read_verified_price(server):
-    """Verify a current price from the hash that the first epoch had."""
-    options = "--url", server.node_url, "--trust", server.trusted_hash
-    return run(find_script("gossip-price"), "price", "ETH-USD", *options)
 
 
 def test_ten_commands_give_a_feed_with_the_networks_price(server):
@@ -141,9 +116,7 @@ def test_ten_commands_give_a_feed_with_the_networks_price(server):
     round_, answer = server.read_feed()
 
     def find_stored():
-        query = "SELECT round, trunc(price * 1e8) FROM prices WHERE pair = 'ETH-USD'"
-        psql = "psql", "--username=prices_reader", "--dbname=prices", "-tAc", query
-        rows = server.compose.run("exec", "-T", "postgres", *psql).split()
+        rows = server.query("SELECT round, trunc(price * 1e8) FROM prices WHERE pair = 'ETH-USD'")
         return dict(row.split("|") for row in rows).get(str(round_))
 
     assert int(eventually("the feed's round is stored", find_stored)) == answer
@@ -226,13 +199,101 @@ def test_repeated_commands_replace_nothing(server):
     backup = server.back_up()
     assert backup.stat().st_mode & 0o777 == 0o600
     before = read_archive(backup), read_passwords(server)
-    assert set(before[0]) == BACKED_UP
+    assert set(before[0]) == {*BACKED_UP, "network/epochs.csv"}
+    automatic = server.list_archives()
+    assert read_archive(automatic[-1]) == before[0]
+    assert automatic[-1].stat().st_mode & 0o777 == 0o600
 
     server.run("./manage init")
     assert server.wallet in server.run("./manage wallet")
     assert "already has every requested feed" in server.run("./manage deploy")
     server.run(f"./manage restore {backup}")
     assert (read_archive(server.back_up()), read_passwords(server)) == before
+    assert server.list_archives() == automatic
+
+
+def test_each_step_of_the_guide_saved_what_it_created(server):
+    first, second, third = (set(read_archive(one)) for one in server.list_archives()[:3])
+    assert {"member/signing.key", "network/network.json", "config/manifest.yaml"} <= first
+    assert second - first == {"wallet/signing.key", "wallet/identity.key", "wallet/rpc-url"}
+    assert third - second == {"wallet/deployment.json"}
+
+
+def test_prices_file_only_adds_prices_and_must_be_whole_and_of_this_network(server, tmp_path):
+    def list_rounds():
+        return set(server.query("SELECT round FROM prices"))
+
+    old = eventually("a price is stored", list_rounds)
+    archive = server.back_up()
+    prices = find_prices(archive)
+    assert prices.stat().st_mode & 0o777 == 0o600
+    new = eventually("a later price is stored", lambda: list_rounds() - old)
+    server.compose.run("stop", "node")  # It would repair the database from its journal.
+    server.change(f"DELETE FROM prices WHERE round IN ({','.join(old)})")  # noqa: S608  # integers
+
+    (truncated := tmp_path / "truncated.dump").write_bytes(prices.read_bytes()[:-200])
+    server.refuse(f"./manage restore {archive} {truncated}", "but not the prices")
+    server.refuse(f"./manage restore {archive} {archive}", "is not a dump of this network")
+    server.run(f"{POSTGRES} pg_dump -U postgres -Fc postgres > {tmp_path}/other.dump")
+    server.refuse(f"./manage restore {archive} {tmp_path}/other.dump", "not a dump of this network")
+    assert not list_rounds() & old
+    server.run(f"./manage restore {archive} {prices}")
+    assert list_rounds() >= old | new
+
+    server.compose.run("stop", "postgres")
+    output = server.run("./manage backup ~/backups")
+    assert "no prices are saved" in output
+    assert "lacks the handovers since the last backup" in output
+    assert read_archive(output.splitlines()[-1]) == read_archive(archive)
+    server.refuse("./manage next --max-deviation 3% --proven", "the node does not run")
+    server.run("docker compose up --detach")
+    server.wait_until_monitored()
+
+
+def test_new_clone_gets_its_own_project_and_loses_nothing_to_mistakes(outside, tmp_path):
+    with open_server("new", tmp_path, outside) as new:
+        default = new.rename_default_project()
+        kept = new.home / "settings"
+        (kept / "config").mkdir(parents=True)
+        (kept / "config" / "manifest.yaml").write_text("kind: mistake")
+        (kept / "node.env").write_text("SOURCE_KEY_PAID=1")
+        (kept / "compose.override.yaml").write_text("services: {node: {labels: [mine]}}")
+        for setting in kept.iterdir():
+            (new.directory / setting.name).symlink_to(setting)
+
+        new.refuse("DOCKER_HOST=unix:///nonexistent ./manage keys", "/nonexistent")
+        assert not (new.directory / ".env").exists()
+        (new.directory / ".env").write_text("# COMPOSE_PROJECT_NAME=old\nA=without_newline")
+        output = new.attempt("./manage init")[1]  # It makes the keys, and then reads the manifest.
+        new.use_project(new.run("docker compose config | sed -n 's/^name: //p'").strip())
+        assert re.fullmatch("gossip-price-[0-9a-f]{8}", new.compose.name)
+        assert new.compose.name != default
+        (archive,) = new.list_archives()
+        assert f"saved {archive}" in output
+        saved = read_archive(archive)
+        assert "network/network.json" not in saved
+        assert saved["config/manifest.yaml"] == b"kind: mistake"
+        assert {"member/signing.key", "node.env", "compose.override.yaml"} <= set(saved)
+
+        wallet = find_value("address", new.run("./manage wallet", typed=f"{outside.rpc}\n"))
+        output = new.refuse("./manage deploy", "nothing was deployed")
+        assert re.search(r"^gas price [\d.]+ gwei$", output, re.MULTILINE)
+        assert "\nFEE_MAX=" in output
+
+        archive = new.list_archives()[-1]
+        run("docker", "volume", "rm", f"{new.compose.name}_wallet")  # as a prune would
+        (new.directory / "node.env").unlink()
+        new.run(f"./manage restore {archive}")
+        assert wallet in new.run("./manage wallet")
+        assert (new.directory / "node.env").read_text() == "SOURCE_KEY_PAID=1"
+
+        blocked = tmp_path / "blocked.tar.gz"
+        write_archive(blocked, read_archive(archive) | {"config/manifest.yaml.d/key": b"1"})
+        (kept / "config" / "manifest.yaml.d").symlink_to("nowhere")
+        new.refuse(f"./manage restore {blocked}", "nothing was restored")
+        output = new.refuse("./manage backup ~/backups", "lacks the settings named above")
+        restored = read_archive(archive) | {"network/epochs.csv": b""}  # It has a database now.
+        assert read_archive(output.splitlines()[-1]) == restored
 
 
 def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tmp_path):
@@ -246,21 +307,24 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
 
         other_keys = tmp_path / "other-keys.tar.gz"
         write_archive(other_keys, saved | {"member/signing.key": joining["member/signing.key"]})
-        refuse(server, f"./manage restore {other_keys}", "has a member/signing.key that differs")
+        server.refuse(f"./manage restore {other_keys}", "has a member/signing.key that differs")
         truncated = tmp_path / "truncated.tar.gz"
         truncated.write_bytes(backup.read_bytes()[:-4])
-        refuse(other, f"./manage restore {truncated}", "nothing was restored: cannot read")
+        other.refuse(f"./manage restore {truncated}", "nothing was restored: cannot read")
 
         # A second clone with the same project name would take over the first one's containers.
-        refuse(other, f"./manage restore {backup}", f"belongs to {server.directory}")
-        init = f"COMPOSE_PROJECT_NAME={server.compose.name} ./manage init"
-        refuse(other, init, f"belongs to {server.directory}")
+        other.refuse(f"./manage restore {backup}", f"belongs to {server.directory}")
+        (manifest := other.directory / "config" / "manifest.yaml").touch()
+        for command in ("init", "keys"):
+            same_name = f"COMPOSE_PROJECT_NAME={server.compose.name} ./manage {command}"
+            other.refuse(same_name, f"belongs to {server.directory}")
+        manifest.unlink()
         assert read_archive(other.back_up()) == joining
 
     run(find_script("gossip-price"), "network", "new", f"--data={tmp_path / 'foreign'}")
     foreign = tmp_path / "foreign" / "network.json"
-    refuse(server, f"./manage adopt {foreign}", "it belongs to another network", typed="y\n")
-    output = refuse(server, "./manage wallet", "was not saved", typed=f"{outside.api}/5ec2e7\n")
+    server.refuse(f"./manage adopt {foreign}", "it belongs to another network", typed="y\n")
+    output = server.refuse("./manage wallet", "was not saved", typed=f"{outside.api}/5ec2e7\n")
     assert "eth_chainId: malformed response" in output
     assert "5ec2e7" not in output
 
@@ -268,7 +332,7 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
     proposed.write_bytes(saved["network/network.json"])
     change = "--max-deviation=2%", "--proven"
     run(find_script("gossip-price"), "network", "next", str(proposed), *change)
-    refuse(server, f"./manage adopt {proposed}", "maxDeviation 1% -> 2%")
+    server.refuse(f"./manage adopt {proposed}", "maxDeviation 1% -> 2%")
     assert read_archive(server.back_up()) == saved
 
 
@@ -278,7 +342,8 @@ def test_wrong_files_and_urls_are_refused_and_change_nothing(server, outside, tm
 def test_backup_of_a_release_restores_whole(backup, outside, tmp_path):
     with open_server("spare", tmp_path, outside) as spare:
         spare.variables["COMPOSE_PROJECT_NAME"] = spare.compose.name  # not the recorded one
-        spare.run(f"./manage restore {backup}")
+        prices = " ".join(map(str, backup.parent.glob("server-backup.prices.dump")))  # since 0.8.0
+        spare.run(f"./manage restore {backup} {prices}")
         assert set(read_archive(backup)) >= BACKED_UP
         assert read_archive(backup).items() <= read_archive(spare.back_up()).items()
 
@@ -288,10 +353,10 @@ def test_deploy_never_shares_the_wallet_and_a_failure_restarts_the_pusher(server
     started = server.compose.inspect("pusher")["State"]["StartedAt"]
     assert "--feed" in server.run("./manage deploy --help")
     assert server.compose.inspect("pusher")["State"]["StartedAt"] == started
-    refuse(server, "docker compose run --rm deploy", "the wallet is in use")
-    refuse(server, "PUSH_OPTIONS=--mistake ./manage deploy", "the pusher does not start")
+    server.refuse("docker compose run --rm deploy", "the wallet is in use")
+    server.refuse("PUSH_OPTIONS=--mistake ./manage deploy", "the pusher does not start")
     server.run("./manage deploy")
-    refuse(server, "./manage deploy --feed NONE-USD", "NONE-USD")
+    server.refuse("./manage deploy --feed NONE-USD", "NONE-USD")
     server.wait_until_monitored()
 
 
@@ -301,6 +366,7 @@ def test_added_pair_gets_a_feed_without_a_restart_of_the_node(server):
     server.run("sed -i '1i # edited' config/manifest.yaml")
     assert "BTC-USD" in server.follow("Add a pair")
     server.run(read_block("Add a pair", 1, {"--lead 1m": "--lead 5s"}))
+    assert b"BTC-USD" in read_archive(server.list_archives()[-1])["network/network.json"]
     server.wait_for_status("epoch   2", "\nhealthy")
     deployed = server.follow("Add a pair", number=2)
     assert "PriceNetwork 0x" not in deployed
@@ -317,6 +383,33 @@ def test_upgrade_replaces_the_node_and_the_pusher(server):
     (after,) = {server.compose.inspect(one)["Image"] for one in ("node", "migrate", "pusher")}
     assert after != before
     server.wait_until_monitored()
+
+
+def test_rotation_keeps_the_feed_and_names_the_archives_with_the_old_key(server):
+    # An attempt that stopped before its first epoch has left these keys, which then leak too.
+    abandoned = "gossip-price keys new --data /srv/member/next"
+    server.run(f"docker compose run --rm -T --entrypoint sh setup -c '{abandoned}'")
+    leaked = read_archive(explicit := server.back_up())
+    old_key = leaked["member/signing.key"]
+    output = server.follow("Replace the key", "trusted hash", "The key is replaced.")
+    *earlier, newest = server.list_archives()
+    named = output.partition("which have the old key:\n")[2].splitlines()
+    assert {str(explicit), *map(str, earlier)} <= set(named)
+    assert old_key not in read_archive(newest).values()
+    assert str(newest) not in named
+
+    # One archive has both keys, and no epoch of the rotation.
+    new_key = read_archive(newest)["member/signing.key"]
+    assert new_key != leaked["member/next/signing.key"]
+    assert "earlier rotation" not in output
+    first = next(one for one in map(read_archive, earlier) if new_key in one.values())
+    assert first["member/signing.key"] == old_key
+    assert first["network/network.json"] == read_archive(explicit)["network/network.json"]
+
+    server.push_every_round()
+    server.wait_for_update(time.time())
+    server.wait_until_monitored()
+    assert "ETH-USD" in server.read_verified_price()
 
 
 @pytest.mark.long
@@ -350,13 +443,14 @@ def test_feed_continues_after_crashes_and_after_starts_in_any_order(own_server):
 @pytest.mark.long
 def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, outside, tmp_path):
     outdated = own_server.back_up()
-    # A backup has no handovers, so the restored node must sign all seven again.
     for number in range(2, 9):
-        change = f"--max-deviation {number}% --lead 1s --proven"
-        own_server.run(f"docker compose run --rm cli network next network.json {change}")
+        own_server.run(f"./manage next --max-deviation {number}% --lead 1s --proven")
         own_server.wait_for_status(f"epoch   {number}")
     own_server.wait_for_update(time.time())
-    backup = own_server.back_up()
+    # Like an archive of 0.7.0, this has no handovers, so the node must sign all seven again.
+    saved = read_archive(own_server.back_up())
+    del saved["network/epochs.csv"]
+    write_archive(backup := tmp_path / "backup.tar.gz", saved)
     own_server.destroy()
 
     with open_server("spare", tmp_path, outside, like=own_server) as spare:
@@ -364,15 +458,15 @@ def test_feed_continues_on_an_empty_server_from_the_backup_alone(own_server, out
         spare.follow("Restore")
         alerts = f"curl -s '{spare.pusher_url}/readyz?alerts'"
         eventually("the pusher objects", lambda: "wrong_network" in spare.attempt(alerts)[1])
-        refuse(spare, f"./manage restore {backup}", "Erase a server")
+        spare.refuse(f"./manage restore {backup}", "Erase a server")
         spare.follow("Erase a server")
 
         shutil.copy(backup, spare.home / "backup.tar.gz")
         spare.follow("Restore")
         spare.wait_for_update(time.time())
         spare.wait_until_monitored()
-        assert read_archive(spare.back_up()) == read_archive(backup)
-        assert "ETH-USD" in read_verified_price(spare)
+        assert read_archive(spare.back_up()).items() >= saved.items()
+        assert "ETH-USD" in spare.read_verified_price()
 
 
 def prepare_for_peers(server):
@@ -422,8 +516,9 @@ def test_feed_keeps_its_address_while_the_network_grows_to_four(own_server, outs
         for server in (acme, *joiners):
             server.wait_for_status(grown, "\nhealthy")
         acme.wait_for_update(time.time())
-        assert "ETH-USD" in read_verified_price(acme)
+        assert "ETH-USD" in acme.read_verified_price()
 
+        acme.refuse("./manage rotate", "the network has other members")
         joiners[0].compose.run("stop")
         acme.wait_for_update(time.time())
         joiners[0].compose.run("up", "--detach")

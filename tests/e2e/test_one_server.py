@@ -343,6 +343,8 @@ def test_backup_of_a_release_restores_whole(backup, outside, tmp_path):
     with open_server("spare", tmp_path, outside) as spare:
         spare.variables["COMPOSE_PROJECT_NAME"] = spare.compose.name  # not the recorded one
         prices = " ".join(map(str, backup.parent.glob("server-backup.prices.dump")))  # since 0.8.0
+        override = read_archive(backup).get("compose.override.yaml", b"services: {}")
+        (spare.directory / "compose.override.yaml").write_bytes(override)
         spare.run(f"./manage restore {backup} {prices}")
         assert set(read_archive(backup)) >= BACKED_UP
         assert read_archive(backup).items() <= read_archive(spare.back_up()).items()

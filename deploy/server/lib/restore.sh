@@ -45,6 +45,8 @@ require_no_other_files() {
     collect_volumes "$scratch/server"
     collect_settings "$scratch/server" || fail "nothing was restored; move the files named above away"
     rm -f "$scratch/server/$HANDOVERS" # These are merged.
+    # An archive of 0.7.0 omits the override, so its user puts it back by hand.
+    compgen -G "$1/compose.override.y*ml" >/dev/null || rm -f "$scratch/server"/compose.override.y*ml
     while IFS= read -r file; do
         cmp -s "$scratch/server/$file" "$1/$file" ||
             fail "nothing was restored: this server has a ${file#./} that differs from the" \

@@ -66,7 +66,9 @@ async def test_member_runs_the_shared_file_and_adopts_a_change(
     assert kubelet.nodes["acme-node-0"].identity.address == member["address"]
 
     await asyncio.to_thread(introduce, Organisation(NEWCOMER, tmp_path), everyone)
-    await asyncio.to_thread(propose_change, everyone, read_block(JOINT, "Add a member"), 60)
+    # The imitated nodes sign nothing, so they could not pass the check of the handover.
+    offline = read_block(JOINT, "Add a member", edits={" --url http://127.0.0.1:8080": ""})
+    await asyncio.to_thread(propose_change, everyone, offline, 60)
     await asyncio.to_thread(acme.run, read_block(JOINT, "Review and adopt"))
     await eventually("the nodes' file has epoch 2", has_shared_epochs)
     assert kubelet.started == ["acme-node-0"]

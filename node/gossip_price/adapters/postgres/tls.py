@@ -141,6 +141,7 @@ def _make_context(options: ClientOptions, files: dict[str, str], mode: str) -> s
         raise DatabaseUrlError(f"no CA certificate is configured: {TLS_CA_REMEDY}")
     is_system = root == _SYSTEM
     context = ssl.create_default_context() if is_system else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # libpq does not require key identifiers either
     context.check_hostname = mode == "verify-full"
     context.set_alpn_protocols(["postgresql"])
     if root is None:

@@ -25,8 +25,8 @@ from install_packages import (
 )
 
 CONSTRAINTS: Final = Path("constraints.txt")
-#: One pin serves every supported Python, so the oldest one limits the versions.
-_TARGET: Final = ("--python-version", "3.11.0", "--python-platform", "linux")
+#: The pins must install on every release of Python 3.13.
+_TARGET: Final = ("--python-version", "3.13.0", "--python-platform", "linux")
 REQUIREMENTS: Final = (
     "pyproject.toml",
     "scripts/website/requirements.txt",

@@ -18,15 +18,10 @@ jobs:
   lint:
     runs-on: ubuntu-24.04
     timeout-minutes: 25
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13"]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with:
-          python-version: ${{ matrix.python }}
+        with: { python-version-file: .python-version }
       - run: make lint
 
   javascript:
@@ -35,9 +30,9 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - run: make test-js
       - run: make test-chain MARKERS=
       - run: make test-contracts
@@ -48,15 +43,10 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 145
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.12", "3.13"]
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with:
-          python-version: ${{ matrix.python }}
+        with: { python-version-file: .python-version }
       - run: make test
       - run: make test-slow
       - run: make test-sim
@@ -71,9 +61,9 @@ jobs:
           go-version-file: tests/interop/gopeer/go.mod
           cache-dependency-path: tests/interop/gopeer/go.sum
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - run: make test-interop
 
   system:

@@ -70,9 +70,9 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v5
         with: { version: v3.19.0 }
       - uses: actions/download-artifact@v8

@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make test-slow MARKERS=long
 
   # The oldest supported Python, Node.js and PostgreSQL. Nodes accept PostgreSQL 13; `up` needs 14.
@@ -32,7 +32,7 @@ jobs:
       - name: Install the oldest versions from conda-forge
         run: |
           create() { "$CONDA/bin/conda" create --yes --override-channels --channel conda-forge --prefix "$@"; }
-          create /opt/oldest python=3.11.0 nodejs=20.1.0 postgresql=14
+          create /opt/oldest python=3.13.0 nodejs=26 postgresql=14
           create /opt/postgresql-13 postgresql=13
           echo /opt/oldest/bin >>"$GITHUB_PATH"
       - name: Remove the runner's PostgreSQL, because `up` chooses the newest
@@ -47,7 +47,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make test-explore
 
   break-rules:
@@ -56,5 +56,5 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make break-rules

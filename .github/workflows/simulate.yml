@@ -22,7 +22,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       # The first seed is derived from the run number, so each night tests new seeds.
       - run: make sim SEEDS=$((${SEEDS:-100000} / 4)) FIRST=$(((RUN * 4 + PART) * 25000))
         env:
@@ -37,7 +37,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make .venv/.ready
       - run: .venv/bin/gossip-price simulate --seed "$RUN" --for 30d --interval 10m --members 4 --cheap
         env:
@@ -49,5 +49,5 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make mutants

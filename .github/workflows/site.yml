@@ -17,9 +17,9 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - id: pages
         uses: actions/configure-pages@v6
       - run: make site

@@ -20,7 +20,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make .venv/.ready
       - name: Endpoints for one market
         run: .venv/bin/gossip-price sources --cross-check --pairs ETH-USD
@@ -40,5 +40,5 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
       - run: make check-symbols

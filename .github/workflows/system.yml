@@ -26,7 +26,7 @@ jobs:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - uses: mamba-org/setup-micromamba@v2
       # The short tests run nightly too: a new release of a dependency can break them.
       - run: make test-install MARKERS="$MARKERS or not long"
@@ -39,9 +39,9 @@ jobs:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - uses: actions/setup-node@v7
-        with: { node-version: 20 }
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v5
         with: { version: "${{ inputs.helm }}" }
       - uses: helm/kind-action@v1
@@ -55,7 +55,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - run: make .venv/.ready
       # Needs root to create network namespaces, mount a small disk, and install nftables,
       # iproute2 and faketime.
@@ -72,7 +72,7 @@ jobs:
       - uses: actions/checkout@v7
         with: { fetch-depth: 0 }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.11" }
+        with: { python-version-file: .python-version }
       - uses: actions/setup-go@v7
         with: { go-version: stable, cache: false }
       - uses: azure/setup-helm@v5
@@ -98,7 +98,9 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version-file: .python-version }
+      - uses: actions/setup-node@v7
+        with: { node-version: 26 }
       - uses: azure/setup-helm@v5
         with: { version: "${{ inputs.helm }}" }
       # Install kind only: the suite creates its own cluster.

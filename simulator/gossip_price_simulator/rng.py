@@ -8,11 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from random import Random
-from typing import TypeVar
 
 from gossip_price.crypto import keccak256
-
-_T = TypeVar("_T")
 
 
 class Rng:
@@ -43,11 +40,11 @@ class Rng:
         """Return True with a probability of `permille` in 1000."""
         return permille > 0 and self.below(1000) < permille
 
-    def pick(self, items: Sequence[_T]) -> _T:
+    def pick[T](self, items: Sequence[T]) -> T:
         """Return a random item."""
         return items[self.below(len(items))]
 
-    def sample(self, items: Sequence[_T], count: int) -> list[_T]:
+    def sample[T](self, items: Sequence[T], count: int) -> list[T]:
         """Return up to `count` distinct random items in their original order."""
         left = list(range(len(items)))
         chosen = sorted(left.pop(self.below(len(left))) for _ in range(min(count, len(items))))

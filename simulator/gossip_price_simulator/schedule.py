@@ -9,23 +9,20 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable
 from heapq import heappop, heappush
-from typing import Generic, TypeVar
-
-_T = TypeVar("_T")
 
 
-class Schedule(Generic[_T]):
+class Schedule[T]:
     """A queue of future entries. Times are in milliseconds and must not be in the past."""
 
     def __init__(self) -> None:
         self._times: list[int] = []
-        self._entries: dict[int, deque[_T]] = {}
+        self._entries: dict[int, deque[T]] = {}
 
-    def add(self, at_ms: int, entry: _T) -> None:
+    def add(self, at_ms: int, entry: T) -> None:
         """Add an entry after any others at the same time."""
         self.add_all(at_ms, (entry,))
 
-    def add_all(self, at_ms: int, entries: Iterable[_T]) -> None:
+    def add_all(self, at_ms: int, entries: Iterable[T]) -> None:
         """Add several entries in order, after any others at the same time."""
         before = self._entries.get(at_ms)
         if before is None:
@@ -34,7 +31,7 @@ class Schedule(Generic[_T]):
         else:
             before.extend(entries)
 
-    def take_next(self, until_ms: int) -> tuple[int, deque[_T]] | None:
+    def take_next(self, until_ms: int) -> tuple[int, deque[T]] | None:
         """Return the earliest time and its entries, or None if nothing is due by `until_ms`.
 
         The caller pops entries from the left of the returned deque. Entries added for the same time

@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import httpx
 
@@ -20,7 +20,6 @@ from compat.source_tree import SourceTree
 
 PAIRS: Final = ("BTC-USD", "ETH-USD")
 _TIMEOUT_S: Final = 120
-_T = TypeVar("_T")
 _READ_LATEST: Final = """
 import sys
 from gossip_price.client import Client
@@ -98,7 +97,7 @@ class Network(ExitStack):
         handovers = "SELECT 1 FROM epochs WHERE handover IS NOT NULL"
         self.wait_for("the handover", lambda: query(self.database, handovers))
 
-    def wait_for(self, what: str, find: Callable[[], _T | None]) -> _T:
+    def wait_for[T](self, what: str, find: Callable[[], T | None]) -> T:
         """Poll until `find` returns a true value. Fails with the logs if a process exits."""
         deadline = time.monotonic() + _TIMEOUT_S
         while not (found := find()):

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def eventually(
+def eventually[T](
     description: str, poll: Callable[[], T | None], deadline_s: float = 120, every_s: float = 1.0
 ) -> T:
     """Poll until the result is truthy and return it. On timeout, fail with the last result."""

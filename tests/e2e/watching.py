@@ -6,12 +6,10 @@ import threading
 import time
 from collections.abc import Callable
 from types import TracebackType
-from typing import Generic, Self, TypeVar
-
-T = TypeVar("T")
+from typing import Self
 
 
-class Watch(Generic[T]):
+class Watch[T]:
     """Calls `sample` every `every_s` seconds and appends (monotonic time, result) to `samples`.
 
     If a call raises an exception, sampling stops and the test fails when the context exits.

@@ -96,7 +96,7 @@ def test_client_and_commands_read_verified_prices(newest):
 @pytest.mark.parametrize("command", ["keys new", "node", "up --feed simulated --for 1s"])
 def test_command_with_keys_names_the_supported_pythons(newest, command):
     (line,) = newest.run("gossip-price", *command.split(), code=2).splitlines()
-    assert "needs Python 3.11 to 3.13" in line
+    assert "needs Python 3.13" in line
     assert not list(newest.path.glob("*.key"))
 
 

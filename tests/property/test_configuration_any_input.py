@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 import pytest
 from hypothesis import given
@@ -67,10 +67,7 @@ VALUES = st.recursive(
 )
 
 
-T = TypeVar("T")
-
-
-def attempt(read: Callable[[], T]) -> T | tuple[Problem, ...]:
+def attempt[T](read: Callable[[], T]) -> T | tuple[Problem, ...]:
     """Return the parsed value or the validation problems. Any other exception fails the test."""
     try:
         return read()

@@ -124,7 +124,7 @@ def test_command_with_keys_names_the_pythons_and_writes_no_key(command, tmp_path
     )
     (line,) = done.stderr.splitlines()
     assert (done.returncode, done.stdout) == (2, "")
-    assert "needs Python 3.11 to 3.13" in line
+    assert "needs Python 3.13" in line
     assert {path for path in tmp_path.rglob("*.*") if path.name != ".lock"} == before
 
 

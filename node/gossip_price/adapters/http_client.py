@@ -74,7 +74,7 @@ def make_standard_tls(bundle: str | None = None) -> ssl.SSLContext:
 
 
 def _allow_corporate_certificates(context: ssl.SSLContext) -> None:
-    """Accept certificates without the key identifiers that Python 3.13 and later require."""
+    """Accept certificates without the key identifiers that Python requires by default."""
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
 
 

@@ -10,21 +10,17 @@ import signal
 import threading
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
-from concurrent.futures import Future, ProcessPoolExecutor, wait
+from concurrent.futures import Future, ProcessPoolExecutor
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Final, TypeVar
+from typing import Final
 
 from gossip_price.system import hangup
 
 JOBS_MAX: Final = 256
 #: The first batches run in this process, because they take about as long as starting a worker.
 INLINE_BATCHES: Final = 8
-_THREAD_CHECK_S: Final = 0.2
-
-_In = TypeVar("_In")
-_Out = TypeVar("_Out")
 
 
 class WorkerError(Exception):
@@ -75,11 +71,11 @@ def _list_quotas(root: Path) -> Iterator[int]:
                     yield math.ceil(quota / period)
 
 
-def make_batches(
-    items: Iterable[_In], weigh: Callable[[_In], int], weight: int
-) -> Iterator[list[_In]]:
+def make_batches[In](
+    items: Iterable[In], weigh: Callable[[In], int], weight: int
+) -> Iterator[list[In]]:
     """Group items into batches of about `weight`. An error follows the items before it."""
-    batch: list[_In] = []
+    batch: list[In] = []
     total = 0
     try:
         for item in items:
@@ -96,12 +92,12 @@ def make_batches(
         yield batch
 
 
-def map_in_order(
-    function: Callable[[_In], _Out],
-    batches: Iterable[_In],
+def map_in_order[In, Out](
+    function: Callable[[In], Out],
+    batches: Iterable[In],
     jobs: int,
-    is_light: Callable[[_Out], bool] = lambda _: False,
-) -> Generator[_Out]:
+    is_light: Callable[[Out], bool] = lambda _: False,
+) -> Generator[Out]:
     """Yield `function(batch)` for each batch, using this process and up to `jobs` - 1 workers.
 
     At most two batches per process are read ahead. An error from `batches` is raised after the
@@ -131,14 +127,12 @@ def map_in_order(
         yield from map(function, batches)
         return
     try:
-        others = set(threading.enumerate())
         pending = deque([_submit(pool, function, first)])
-        threads = set(threading.enumerate()) - others
         while True:
             try:
                 batch = next(batches)
             except Exception as error:  # includes the end of the input
-                yield from (_get_result(future, threads) for future in pending)
+                yield from (future.result() for future in pending)
                 if isinstance(error, StopIteration):
                     return
                 raise
@@ -146,7 +140,7 @@ def map_in_order(
             is_full = sum(not one.done() for one in pending) >= 2 * workers
             pending.append(_run(function, batch) if is_full else _submit(pool, function, batch))
             if len(pending) >= 2 * jobs:
-                yield _get_result(pending.popleft(), threads)
+                yield pending.popleft().result()
     except BrokenProcessPool as error:
         raise WorkerError(
             "a worker process ended unexpectedly, possibly for lack of memory; lower --jobs"
@@ -168,9 +162,9 @@ def _kill_workers() -> None:
         worker.kill()
 
 
-def _run(function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
+def _run[In, Out](function: Callable[[In], Out], batch: In) -> Future[Out]:
     """Run a batch in this process. Its result or error waits for its turn, like a worker's."""
-    future: Future[_Out] = Future()
+    future: Future[Out] = Future()
     try:
         future.set_result(function(batch))
     except Exception as error:  # noqa: BLE001  # raised by `future.result()`
@@ -178,7 +172,9 @@ def _run(function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
     return future
 
 
-def _submit(pool: ProcessPoolExecutor, function: Callable[[_In], _Out], batch: _In) -> Future[_Out]:
+def _submit[In, Out](
+    pool: ProcessPoolExecutor, function: Callable[[In], Out], batch: In
+) -> Future[Out]:
     try:
         with shielding_new_workers():
             return pool.submit(function, batch)
@@ -194,16 +190,6 @@ def shielding_new_workers() -> Iterator[None]:
         yield
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, mask)
-
-
-def _get_result(future: Future[_Out], threads: set[threading.Thread]) -> _Out:
-    """Wait for a result. Python 3.11 would wait forever if the pool's `threads` have crashed."""
-    while any(one.is_alive() for one in threads) and not future.done():
-        wait([future], _THREAD_CHECK_S)
-    if not future.done():
-        _kill_workers()
-        raise BrokenProcessPool
-    return future.result()
 
 
 def exit_with_parent() -> None:

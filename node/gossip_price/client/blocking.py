@@ -10,13 +10,11 @@ from collections.abc import AsyncGenerator, Coroutine, Generator, Iterable
 from concurrent.futures import CancelledError
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from gossip_price.client.asynchronous import TIMEOUT_S, AsyncClient
 from gossip_price.client.prices import CurrentPrice
 from gossip_price.system.user_files import FilePath
-
-_T = TypeVar("_T")
 
 
 class Client:
@@ -138,7 +136,7 @@ class _Worker:
         self._stopping = asyncio.Event()
         self._is_stopped = False
 
-    def run(self, call: Coroutine[Any, Any, _T]) -> _T:
+    def run[T](self, call: Coroutine[Any, Any, T]) -> T:
         with self._lock:
             if self._loop is None and not self._is_stopped:
                 self._loop = asyncio.new_event_loop()
@@ -183,5 +181,5 @@ class _Worker:
         await self._client.close()
 
 
-async def _take(items: AsyncGenerator[_T]) -> _T:
+async def _take[T](items: AsyncGenerator[T]) -> T:
     return await anext(items)

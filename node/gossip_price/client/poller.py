@@ -10,7 +10,7 @@ import asyncio
 import math
 from collections.abc import Sequence
 from itertools import islice
-from typing import Final, TypeVar
+from typing import Final
 
 from gossip_price.client.known import KnownPrices
 from gossip_price.client.listings import Listings
@@ -24,8 +24,6 @@ from gossip_price.client.usage import Usage
 
 #: How long a poll that found no price counts as evidence that the pair is unpriced.
 UNPRICED_S: Final = 30.0
-
-_P = TypeVar("_P", bound=Poll)
 
 
 class Poller:
@@ -118,7 +116,7 @@ class Poller:
         last = self.polls.get(pair)
         return not (isinstance(last, Survey) and last.is_unanswered)
 
-    def _start(self, kind: type[_P], pairs: list[str], witness: str | None = None) -> _P:
+    def _start[P: Poll](self, kind: type[P], pairs: list[str], witness: str | None = None) -> P:
         """Start a poll. The price of `witness` shows which round a node has, if no other does."""
         requested = set(pairs)
         if witness and self._listings.is_priced(witness) and len(pairs) < PRICES_MAX:

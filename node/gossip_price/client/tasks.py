@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
-from typing import Any, TypeVar
-
-_T = TypeVar("_T")
+from typing import Any
 
 
 class Tasks:
@@ -16,7 +14,7 @@ class Tasks:
         self._running: set[asyncio.Task[Any]] = set()
         self._is_closed = False
 
-    def start(self, work: Coroutine[Any, Any, _T]) -> asyncio.Task[_T]:
+    def start[T](self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Run `work` in a task, which is cancelled at once after `close`."""
         task = asyncio.create_task(work)
         self._running.add(task)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, Protocol
 
 from gossip_price.adapters.rpc_errors import (
     NOT_REPEATED,
@@ -22,7 +22,6 @@ from gossip_price.parsing.redaction import redact_url
 _MESSAGE_LENGTH_MAX: Final = 200
 #: A read that has taken this long is not repeated, because its error may be a gateway's timeout.
 _REPEAT_S: Final = 3
-_T = TypeVar("_T")
 
 Block = int | str
 """A block number, `latest` or `pending`."""
@@ -156,13 +155,13 @@ class Rpc:
         """Broadcast a signed transaction."""
         self._request_once("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
 
-    def _request(
+    def _request[T](
         self,
         method: str,
-        parse: Callable[[Any], _T],
+        parse: Callable[[Any], T],
         *params: object,
-        is_behind: Callable[[_T], bool] = lambda result: result in (None, b""),
-    ) -> _T:
+        is_behind: Callable[[T], bool] = lambda result: result in (None, b""),
+    ) -> T:
         """Read a value, repeating the request while the response may be a lagging backend's."""
         deadline = time.monotonic() + _REPEAT_S
         for _ in range(READ_ATTEMPTS - 1):
@@ -175,7 +174,7 @@ class Rpc:
                     raise
         return self._request_once(method, parse, *params)
 
-    def _request_once(self, method: str, parse: Callable[[Any], _T], *params: object) -> _T:
+    def _request_once[T](self, method: str, parse: Callable[[Any], T], *params: object) -> T:
         try:
             response = self._provider.make_request(method, list(params))
         except RpcError:

@@ -10,7 +10,7 @@ import asyncio
 import threading
 from collections.abc import Coroutine
 from dataclasses import dataclass
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import rlp
 
@@ -19,8 +19,6 @@ from gossip_price.adapters.signer.opening import get_key_address, open_key
 from gossip_price.adapters.signer.remote import CheckedSigner, retry
 from gossip_price.evm.fees import Offer
 from gossip_price.parsing.signer_uri import SignerUri
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -94,7 +92,7 @@ class _LoopThread:
         self._thread = threading.Thread(target=self._serve, name="signer", daemon=True)
         self._thread.start()
 
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()
 
     def close(self) -> None:

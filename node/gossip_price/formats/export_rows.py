@@ -12,7 +12,7 @@ from contextlib import suppress
 from decimal import Decimal
 from functools import lru_cache
 from itertools import chain, pairwise
-from typing import Any, Final, NamedTuple, NoReturn, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn
 
 import msgspec
 
@@ -68,7 +68,6 @@ _DISPLAYED_CHARS_MIN: Final = 11
 _KEEP_TEXT: Final = (
     'keep the column as text (in pandas: dtype={"price": str}), use Parquet, or remove the column'
 )
-_T = TypeVar("_T")
 
 Cells = tuple[str | int | None, ...]
 """The values of one row in the order of its columns. None is an empty cell."""
@@ -202,7 +201,7 @@ def find_columns(header: tuple[str, ...]) -> dict[str, int]:
 def read_row(row: Mapping[str, Any]) -> GivenRow:
     """Parse the result of `select_columns` without verifying it. Raises PriceFormatError."""
 
-    def read(name: str, parse: Callable[[Any], _T]) -> _T:
+    def read[T](name: str, parse: Callable[[Any], T]) -> T:
         try:
             return parse(row.get(name) or "")
         except ValueError as error:

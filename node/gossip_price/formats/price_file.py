@@ -7,7 +7,7 @@ failed. Values are read one at a time, so JSON Lines input of any length needs c
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from gossip_price.formats.json_stream import JsonStreamError, read_values
 from gossip_price.formats.json_values import get_field, read_list
@@ -21,10 +21,9 @@ _REPEATED: Final = frozenset(
     {"id", "pair", "price", "time", "observedat", "networkid", "report", "proof", "signatures"}
 )
 _SHAPES: Final = "expected a price, a JSON array of prices, an API response, or one price per line"
-_T = TypeVar("_T")
 
 
-def parse_object(place: str, value: dict[str, Any], parse: Callable[[dict[str, Any]], _T]) -> _T:
+def parse_object[T](place: str, value: dict[str, Any], parse: Callable[[dict[str, Any]], T]) -> T:
     """Return `parse(value)`. Raises PriceFormatError with the location and the field."""
     try:
         return parse(value)

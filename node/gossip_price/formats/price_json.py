@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from decimal import Decimal
 from functools import lru_cache
-from typing import Annotated, Any, Final, TypeVar
+from typing import Annotated, Any, Final
 
 import msgspec
 from msgspec import UNSET, Meta
@@ -57,7 +57,6 @@ LOSS_REASONS: Final = frozenset({"rounded_price", "unclear_time"})
 _KEEP_STRINGS: Final = (
     "fetch the price again and keep it a string (in pandas: read_json(..., dtype=False))"
 )
-_T = TypeVar("_T")
 
 
 class PriceFormatError(ValueError):
@@ -396,14 +395,14 @@ def _parse_hex(text: str) -> bytes:
     return bytes.fromhex(text.removeprefix("0x"))
 
 
-def _decode(raw: bytes | str | Mapping[str, Any], kind: type[_T]) -> _T:
+def _decode[T](raw: bytes | str | Mapping[str, Any], kind: type[T]) -> T:
     try:
         return _convert(decode_json(raw) if isinstance(raw, bytes | str) else raw, kind)
     except ValueError as error:
         raise PriceFormatError(str(error)) from error
 
 
-def _convert(value: Any, kind: type[_T]) -> _T:
+def _convert[T](value: Any, kind: type[T]) -> T:
     try:
         return msgspec.convert(normalize(value, kind), kind)
     except msgspec.ValidationError as error:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from functools import cached_property
-from typing import Any, Final, Self, TypeVar
+from typing import Any, Final, Self
 
 import msgspec
 
@@ -40,7 +40,6 @@ PAIR_PATTERN: Final = re.compile(f"{SYMBOL_PATTERN.pattern}-{SYMBOL_PATTERN.patt
 ZERO_HASH: Final = "0x" + "00" * 32
 
 _HASH_PATTERN = re.compile(r"0x[0-9a-f]{64}")
-_T = TypeVar("_T")
 
 
 class DocumentError(ValueError):
@@ -169,7 +168,7 @@ class Document(
         return mapping
 
 
-def decode_as(name: str, raw: bytes | str | dict[str, Any], kind: type[_T]) -> _T:
+def decode_as[T](name: str, raw: bytes | str | dict[str, Any], kind: type[T]) -> T:
     """Decode untrusted JSON as `kind`. Raises DocumentError, prefixed with `name`."""
     try:
         if isinstance(raw, dict):

@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cache
-from typing import Any, get_origin, get_type_hints
+from typing import Any, get_origin, get_type_hints, is_typeddict
 
 from pydantic import BaseModel
-from typing_extensions import is_typeddict
 
 
 def omit_empty_sections(value: object, form: type) -> object:

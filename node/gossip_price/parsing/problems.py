@@ -9,11 +9,10 @@ import difflib
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Any, Final, get_args, get_type_hints
+from typing import Any, Final, get_args, get_type_hints, is_typeddict
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails, PydanticCustomError
-from typing_extensions import is_typeddict
 
 GIVEN_LENGTH_MAX: Final = 80
 _WHOLE: Final = "whole"

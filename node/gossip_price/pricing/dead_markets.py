@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from decimal import Decimal
 from operator import ne
-from typing import Final, Generic, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
@@ -27,8 +27,6 @@ _TICK_MAX: Final = Decimal("0.01")
 _PEG_TOLERANCE: Final = Decimal("0.005")
 #: The name of the table that a stream's prices form.
 STREAM: Final = "stream"
-
-_T = TypeVar("_T")
 
 
 def clamp_to_book(last: Decimal, book: tuple[Decimal, Decimal] | None) -> Decimal:
@@ -193,14 +191,14 @@ class Freshness:
         }
 
 
-class _LastChanges(Generic[_T]):
+class _LastChanges[T]:
     """Remembers when a pair's value last changed. `is_change` compares the old and the new one."""
 
-    def __init__(self, is_change: Callable[[_T, _T], bool]) -> None:
+    def __init__(self, is_change: Callable[[T, T], bool]) -> None:
         self._is_change = is_change
-        self._since: dict[str, tuple[_T, int]] = {}
+        self._since: dict[str, tuple[T, int]] = {}
 
-    def measure_age_ms(self, pair: str, value: _T, mono_ms: int) -> int:
+    def measure_age_ms(self, pair: str, value: T, mono_ms: int) -> int:
         """Record a pair's current value, and return the time since its last change."""
         before, since_ms = self._since.get(pair, (value, mono_ms))
         if self._is_change(before, value):

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Collection, Mapping, MutableMapping
-from typing import Final, NoReturn, TypeVar
+from typing import Final, NoReturn
 
 from gossip_price.network.document import ZERO_HASH, Document
 from gossip_price.network.epochs import is_link
@@ -26,8 +26,6 @@ AHEAD_MAX_S: Final = 30
 AGE_MARGIN_S: Final = 60
 #: Anyone can add invalid signatures to a handover, and each one takes time to check.
 HANDOVER_SIGNATURES_MAX: Final = 1_024
-
-_D = TypeVar("_D")
 
 
 class EpochBook:
@@ -272,8 +270,8 @@ def find_conflict(document: Document, signed: Collection[Document]) -> str | Non
     return None
 
 
-def merge_epochs(
-    known: MutableMapping[_D, Handover | None], found: Mapping[_D, Handover | None]
+def merge_epochs[D](
+    known: MutableMapping[D, Handover | None], found: Mapping[D, Handover | None]
 ) -> None:
     """Add the documents and handover signatures in `found` to `known`, and lose none.
 

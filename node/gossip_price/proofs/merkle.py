@@ -9,11 +9,9 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence
 from functools import lru_cache, reduce
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from gossip_price.crypto import hash_each, keccak256
-
-_T = TypeVar("_T")
 
 
 def pad_pair(pair: str) -> bytes:
@@ -116,7 +114,7 @@ class PriceTree:
             proofs += (f"0x{nodes[left + 1].hex()}{rest}", f"0x{nodes[left].hex()}{rest}")
         return self._select_leaves(proofs)
 
-    def _select_leaves(self, by_node: list[_T]) -> list[_T]:
+    def _select_leaves[T](self, by_node: list[T]) -> list[T]:
         inner = len(self.leaves) - 1
         by_leaf = dict(zip(self._nodes[inner:], by_node[inner:], strict=True))
         return [by_leaf[leaf] for leaf in self.leaves]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from functools import lru_cache
-from typing import Final, NoReturn, TypeVar
+from typing import Final, NoReturn
 
 import msgspec
 
@@ -324,10 +324,7 @@ def _fail(reason: str, detail: str) -> NoReturn:
     raise UnprovenError(reason, detail)
 
 
-_T = TypeVar("_T")
-
-
-def _require(value: _T | None) -> _T:
+def _require[T](value: T | None) -> T:
     if value is None:
         raise ValueError("the value is NULL")
     return value

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import compress, repeat
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from gossip_price.proofs.types import Prices
 from gossip_price.readmodel.horizon import compute_horizon
@@ -18,10 +18,7 @@ class Origin(Protocol):
         """The report's round."""
 
 
-T = TypeVar("T", bound=Origin)
-
-
-class NewestPrices(Generic[T]):
+class NewestPrices[T: Origin]:
     """Each pair's price in the latest round that has one, and the origin of that price.
 
     Of two prices for the same round, the first is kept, or the higher if `prefers_higher`. Prices

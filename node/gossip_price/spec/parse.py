@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import ValidationError
 
@@ -76,8 +76,6 @@ _DOCUMENT_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "price": ("interval", "maxDeviation"),
     "consensus": (),
 }
-
-_P = TypeVar("_P", bound=Part)
 
 
 class SpecError(ProblemsError):
@@ -333,7 +331,7 @@ def _find_document_conflicts(spec: Mapping[str, Any]) -> Iterable[Problem]:
             yield Problem(f"spec.{path}", None, message, is_sentence=True)
 
 
-def _try(model: type[_P], raw: object) -> _P | None:
+def _try[P: Part](model: type[P], raw: object) -> P | None:
     try:
         return model.model_validate({} if raw is None else raw)
     except ValidationError:

@@ -8,7 +8,7 @@ such as containers and affinity terms, when the workload is applied.
 from __future__ import annotations
 
 import re
-from typing import Annotated, Any, Final, Literal, Required
+from typing import Annotated, Any, Final, Literal, Required, TypedDict
 
 from pydantic import (
     AfterValidator,
@@ -19,7 +19,6 @@ from pydantic import (
     StrictStr,
     WithJsonSchema,
 )
-from typing_extensions import TypedDict  # pydantic accepts typing.TypedDict only from Python 3.12
 
 from gossip_price.parsing.quantities import QUANTITY_PATTERN
 

@@ -21,14 +21,11 @@ import signal
 import stat
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Buffer, Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Final, Literal, TextIO
+from typing import Final, Literal, TextIO
 
 from gossip_price.system import hangup, service
-
-if TYPE_CHECKING:
-    from typing_extensions import Buffer
 
 _STDERR: Final = 2
 _LOG_FAILURE_EFFECT: Final = "log lines are dropped until it works again"

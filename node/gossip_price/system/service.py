@@ -10,13 +10,10 @@ import io
 import os
 import sys
 import time
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final, NoReturn
+from collections.abc import Buffer, Callable
+from typing import Final, NoReturn
 
 from gossip_price.system.log_buffer import LogBuffer
-
-if TYPE_CHECKING:
-    from typing_extensions import Buffer
 
 #: How long an exiting service waits for the readers of its log, in total.
 FLUSH_TIMEOUT_S: Final = 1.0

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable
 from copy import copy
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.causes import classify
@@ -48,7 +48,6 @@ from gossip_price_operator.resources.metadata import compute_hash
 log = logging.getLogger(__name__)
 
 Key = tuple[Kind, str]
-_T = TypeVar("_T")
 
 
 @dataclass
@@ -227,9 +226,9 @@ class Writer:
             self._log("deleted", key, why)
             self._gathered.drop(*key)
 
-    async def _try(
-        self, key: Key, attempt: object, write: Callable[[], Awaitable[_T]]
-    ) -> _T | None:
+    async def _try[T](
+        self, key: Key, attempt: object, write: Callable[[], Awaitable[T]]
+    ) -> T | None:
         """Run a write and return its result, or None if it failed, is deferred or is in backoff.
 
         Raises KubeError for failures that are not specific to the object (no response, 401 or 429),

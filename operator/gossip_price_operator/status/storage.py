@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, TypeVar
+from typing import Final
 
 from gossip_price.network.document import NetworkFile
 from gossip_price.parsing.quantities import MIB, format_quantity, parse_quantity
@@ -24,7 +24,6 @@ from gossip_price_operator.resources.postgres import find_memory_limit
 from gossip_price_operator.status.postgres import describe_full_database, is_database_full
 
 STORAGE_SUFFICIENT: Final = "StorageSufficient"
-_Part = TypeVar("_Part", Managed, NodesPart)
 
 
 def check_storage(
@@ -131,7 +130,7 @@ def _use_actual_sizes(spec: NetworkSpec, observed: Observed) -> tuple[NetworkSpe
     """Return the spec with the sizes of volumes that exceed it, and a remark about them."""
     larger: list[Volume] = []
 
-    def enlarge(part: _Part, volumes: list[Volume]) -> _Part:
+    def enlarge[P: (Managed, NodesPart)](part: P, volumes: list[Volume]) -> P:
         wanted = parse_quantity(part.storage.size)
         larger.extend(volume for volume in volumes if volume.requested > wanted)
         actual = min((volume.capacity for volume in volumes), default=0)

@@ -7,7 +7,7 @@ has received.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 import msgspec
 
@@ -31,7 +31,6 @@ from support.protocol.networks import SampleNetwork
 STORE: Final = b"S" * 32
 
 Part = Observation | SignedReport | Vote | Receipt | Heartbeat
-_Part = TypeVar("_Part", bound=Part)
 
 
 def get_leaders(network: SampleNetwork, round_index: int) -> list[int]:
@@ -51,7 +50,7 @@ def get_writers(network: SampleNetwork, slot: int, members: Sequence[int]) -> li
 def pack(*parts: Part) -> bytes:
     """Encode the parts as one envelope."""
 
-    def select(kind: type[_Part]) -> tuple[_Part, ...]:
+    def select[P: Part](kind: type[P]) -> tuple[P, ...]:
         return tuple(part for part in parts if isinstance(part, kind))
 
     return encode(

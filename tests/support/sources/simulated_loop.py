@@ -5,11 +5,9 @@ from __future__ import annotations
 import asyncio
 import selectors
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from gossip_price.proofs.types import Now
-
-_T = TypeVar("_T")
 
 
 class _SkippingSelector(selectors.DefaultSelector):
@@ -38,7 +36,7 @@ class SimulatedLoop(asyncio.SelectorEventLoop):
         return Now(ms := int(self.time() * 1_000), ms)
 
 
-def simulate(main: Callable[[SimulatedLoop], Coroutine[None, None, _T]]) -> _T:
+def simulate[T](main: Callable[[SimulatedLoop], Coroutine[None, None, T]]) -> T:
     """Run `main` on a new simulated loop, which it receives as its clock."""
     loop = SimulatedLoop()
     with asyncio.Runner(loop_factory=lambda: loop) as runner:

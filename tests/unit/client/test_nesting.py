@@ -1,6 +1,6 @@
 """Deeply nested JSON fails only its node, even if the application has raised the recursion limit.
 
-The client runs in its own process, which would crash on Python 3.11 without the depth check.
+The client runs in its own process, because exhausting the stack would crash it.
 """
 
 import json

@@ -20,7 +20,6 @@ PYTHON = """case "$2" in
     *exit*) ;;
     *executable*) echo "$0" ;;
     *get_path*) echo "$ROOT/include" ;;
-    *version_info*) echo 3.12 ;;
     *ensurepip*) [ -e "$ROOT/venv" ] ;;
 esac"""
 GCC = """read -r line
@@ -43,7 +42,7 @@ DOWNLOADED_PYTHON = ".local/share/uv/python/cpython-3.13.1/bin/python3"
 PACKAGES = {
     "python3-dev": {"bin/python3": PYTHON, "include/Python.h": ""},
     "python3-venv": {"venv": ""},
-    "python3.12-venv": {"venv": ""},
+    "python3.13-venv": {"venv": ""},
     "pipx": {"bin/pipx": "unpack uv-python"},
     "uv-python": {DOWNLOADED_PYTHON: PYTHON},
     "gcc": {"bin/gcc": GCC},
@@ -135,7 +134,7 @@ def test_root_installs_only_what_each_purpose_needs(system):
     system.set_up_for_run_and_test()
     system.run("scripts/check-prerequisites pooler")
     assert [call.partition(" install ")[2] for call in system.calls] == [
-        "libgmp-dev python3.12-venv",
+        "libgmp-dev python3.13-venv",
         "postgresql",
         "git curl chromium-headless-shell fonts-dejavu-core",
         "pgbouncer",
@@ -199,7 +198,7 @@ def test_homebrew_packages_are_found_outside_the_default_paths(system):
 def test_fedora_gets_its_own_command(system):
     (system.root / "bin/apt-get").unlink()
     system.add(dnf="")
-    assert "sudo dnf install -y gcc gmp-devel python3.12-devel postgresql-" in system.run(code=1)
+    assert "sudo dnf install -y gcc gmp-devel python3.13-devel postgresql-" in system.run(code=1)
 
 
 def test_an_unsupported_python_is_replaced_unless_it_was_requested(system):
@@ -207,7 +206,13 @@ def test_an_unsupported_python_is_replaced_unless_it_was_requested(system):
     system.add(sudo=SUDO)
     assert system.run() == f"{system.root}/{DOWNLOADED_PYTHON}"
     refusal = system.run("PYTHON=python3 scripts/check-prerequisites", code=1)
-    assert "PYTHON=python3: not a Python from 3.11 to 3.13" in refusal
+    assert "PYTHON=python3: not Python 3.13" in refusal
+
+
+def test_an_old_node_js_is_refused_before_anything_is_installed(system):
+    system.add(sudo=SUDO, node="exit 1")
+    assert "needs Node.js 26" in system.run("scripts/check-prerequisites js", code=1)
+    assert system.calls == []
 
 
 def test_a_failed_installation_is_an_error(system):

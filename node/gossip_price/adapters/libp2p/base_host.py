@@ -7,7 +7,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from functools import partial
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 from gossip_price.adapters.libp2p.config import Tuning
 from gossip_price.adapters.libp2p.counters import Counters
@@ -24,11 +24,8 @@ from gossip_price.network.multiaddrs import Address
 
 log = logging.getLogger(__name__)
 
-Handshake = TypeVar("Handshake")
-SessionT = TypeVar("SessionT", bound=Session)
 
-
-class PendingHandshakes(Generic[Handshake]):
+class PendingHandshakes[Handshake]:
     """Tracks and limits the inbound handshakes in progress, per IP address and in total."""
 
     def __init__(self, per_ip: int, total: int) -> None:
@@ -61,7 +58,7 @@ class PendingHandshakes(Generic[Handshake]):
             self._by_ip.pop(ip, None)
 
 
-class BaseHost(ABC, Generic[SessionT, Handshake]):
+class BaseHost[SessionT: Session, Handshake](ABC):
     """The part of `stack.Host` that does not depend on how a connection is implemented."""
 
     #: The errors that a peer can cause. Any other is a bug.

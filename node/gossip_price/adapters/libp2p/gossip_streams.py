@@ -14,7 +14,7 @@ import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 from gossip_price.adapters.libp2p.gossip_rules import PROTOCOLS
 from gossip_price.adapters.libp2p.stack import Host, Session, Stream
@@ -25,8 +25,6 @@ log = logging.getLogger(__name__)
 #: maximum until a stream stays open that long, because some peers do not support pubsub.
 RETRY_S: Final = 1.0
 RETRY_MAX_S: Final = 30.0
-
-S = TypeVar("S", bound=Stream)
 
 
 @dataclass(eq=False)
@@ -47,7 +45,7 @@ class Peer:
     is_link_broken: bool = False
 
 
-class GossipStreams(Generic[S]):
+class GossipStreams[S: Stream]:
     """The pubsub streams of one host."""
 
     def __init__(

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import math
-from typing import Final, TypeVar
-
-T = TypeVar("T")
+from typing import Final
 
 #: The most that one suspension (SIGSTOP or system sleep) of any length takes from a timeout.
 STEP_S: Final = 1.0
 
 
-async def wait_running_time(
+async def wait_running_time[T](
     future: asyncio.Future[T], deadline_s: float, step_s: float = STEP_S
 ) -> T:
     """Await `future` with a timeout of `deadline_s` seconds of running time.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from gossip_price.adapters.libp2p.identity import Identity
 from gossip_price.adapters.rate_limiter import LeakyBucket
@@ -100,10 +100,7 @@ class Stream(Protocol):
         """Close both directions immediately."""
 
 
-Stream_co = TypeVar("Stream_co", bound=Stream, covariant=True)
-
-
-class Host(Protocol[Stream_co]):
+class Host[S: Stream](Protocol):
     """Listens, dials and opens streams."""
 
     identity: Identity
@@ -117,7 +114,7 @@ class Host(Protocol[Stream_co]):
     def list_sessions(self) -> Sequence[Session]:
         """Return all open connections."""
 
-    def serve(self, protocol: str, handler: Callable[[Stream_co], Awaitable[None]]) -> None:
+    def serve(self, protocol: str, handler: Callable[[S], Awaitable[None]]) -> None:
         """Register a handler for inbound streams. It is cancelled if its stream is reset."""
 
     async def listen(self, addresses: Iterable[Address]) -> list[Address]:
@@ -126,9 +123,7 @@ class Host(Protocol[Stream_co]):
     async def dial(self, peer: str, address: Address) -> None:
         """Connect to `peer` at `address`. Raises OSError or ValueError."""
 
-    async def open(
-        self, peer: str, protocols: Sequence[str], process: bytes | None = None
-    ) -> Stream_co:
+    async def open(self, peer: str, protocols: Sequence[str], process: bytes | None = None) -> S:
         """Open a stream to a connected peer, or to one of its processes. Raises OSError."""
 
     def start(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:

@@ -6,7 +6,7 @@ import getpass
 import os
 from collections.abc import AsyncIterator, Callable
 from functools import lru_cache
-from typing import Any, Final, TypeAlias, cast
+from typing import Any, Final, cast
 from urllib.parse import quote, urlencode
 
 import asyncpg
@@ -55,7 +55,7 @@ _CLIENT_ONLY: Final = {
     "tcp_user_timeout",
 }
 
-Connection: TypeAlias = "asyncpg.Connection[asyncpg.Record]"
+type Connection = "asyncpg.Connection[asyncpg.Record]"
 
 
 class ConnectError(OSError):

@@ -6,13 +6,11 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Final, TypeVar
+from typing import Final
 
 from gossip_price.crypto import CURVE_ORDER, SignatureError, keccak256, recover
 from gossip_price.network.keys import format_address
 from gossip_price.ports import SignerError
-
-T = TypeVar("T")
 
 #: Time limit of one request to a signer.
 TIMEOUT_S: Final = 2.0
@@ -75,7 +73,7 @@ class CheckedSigner(ABC):
     async def _request_signature(self, message: bytes) -> tuple[int, int]:
         """Return r and s of a signature of keccak256(message). Raises SignerError."""
 
-    async def _limit(self, request: Awaitable[T]) -> T:
+    async def _limit[T](self, request: Awaitable[T]) -> T:
         try:
             async with asyncio.timeout(TIMEOUT_S):
                 return await request
@@ -98,7 +96,7 @@ def check_address(name: str, address: bytes, expected: bytes | None) -> None:
         )
 
 
-async def retry(request: Callable[[], Awaitable[T]]) -> T:
+async def retry[T](request: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `request`, repeating it a few times after transient failures."""
     for delay_s in RETRY_DELAYS_S:
         try:

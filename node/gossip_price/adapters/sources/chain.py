@@ -11,7 +11,7 @@ import re
 from collections.abc import Awaitable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import ceil
-from typing import Final, TypeVar
+from typing import Final
 
 import httpx
 
@@ -33,8 +33,6 @@ from gossip_price.pricing.quotes import QuoteResult, SourceError
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
 #: After so many refusals of a query's batch, the limit may be on its size and not on the rate.
 _BATCH_REFUSALS_MAX: Final = 3
-
-_T = TypeVar("_T")
 
 
 @dataclass
@@ -324,7 +322,7 @@ class ChainClient:
         return block.outputs[call]
 
 
-async def _gather(*calls: Awaitable[_T]) -> list[_T]:
+async def _gather[T](*calls: Awaitable[T]) -> list[T]:
     """Make calls concurrently. If several fail, raise the error of the first in this order."""
     results = []
     for result in await asyncio.gather(*calls, return_exceptions=True):

@@ -9,14 +9,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 from contextlib import suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from gossip_price.pricing.quotes import SourceError
 
 #: Further late requests to one source are cancelled, which bounds its connections while it hangs.
 LATE_MAX: Final = 16
-
-_T = TypeVar("_T")
 
 
 class LateRequests:
@@ -25,7 +23,7 @@ class LateRequests:
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[Any]] = set()
 
-    async def run(self, request: Coroutine[None, None, _T]) -> _T:
+    async def run[T](self, request: Coroutine[None, None, T]) -> T:
         """Return the result of `request`, which must have its own timeout.
 
         If the caller is cancelled, the request goes on and its result is discarded.

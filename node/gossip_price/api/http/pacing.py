@@ -14,7 +14,7 @@ import types
 from collections import Counter
 from collections.abc import Awaitable, Callable, Generator
 from dataclasses import dataclass
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -54,7 +54,6 @@ _MONITORING: Final = frozenset(
 )
 _SCOPE_KEY: Final = "gossip_price.paced_request"
 _PACING_KEY: Final = "gossip_price.pacing"
-_T = TypeVar("_T")
 
 
 def set_priority(scope: Scope, get_priority_s: Callable[[], float]) -> None:
@@ -77,13 +76,13 @@ def park(scope: Scope) -> None:
     pacing.requests.release(scope[_SCOPE_KEY])
 
 
-def start_paced(
+def start_paced[T](
     scope: Scope,
-    work: Callable[[], Awaitable[_T]],
+    work: Callable[[], Awaitable[T]],
     *,
     client: str | None = None,
     get_priority_s: Callable[[], float] = float,
-) -> asyncio.Task[_T]:
+) -> asyncio.Task[T]:
     """Start work that several open streams share, in a task that is paced like a request.
 
     Its time is charged to `client`, by default that of the request `scope`.
@@ -92,7 +91,7 @@ def start_paced(
     request = _Request(client or scope[_SCOPE_KEY].client, is_monitoring=False, has_responded=True)
     request.get_priority_s = get_priority_s
 
-    async def run() -> _T:
+    async def run() -> T:
         return await pacing.run(work(), request)
 
     return asyncio.create_task(run())
@@ -182,7 +181,7 @@ class Pacing:
             self._expensive.release(request)
 
     @types.coroutine
-    def run(self, handler: Awaitable[_T], request: _Request) -> Generator[Any, None, _T]:
+    def run[T](self, handler: Awaitable[T], request: _Request) -> Generator[Any, None, T]:
         """Await `handler`, and wait for a turn each time that it could continue."""
         steps = handler.__await__()
         error: BaseException | None = None
@@ -190,7 +189,7 @@ class Pacing:
             try:
                 awaited = self._step(steps, error, request)
             except StopIteration as stop:
-                result: _T = stop.value
+                result: T = stop.value
                 return result
             error = None
             try:
@@ -207,8 +206,8 @@ class Pacing:
             except BaseException as raised:  # noqa: BLE001  # the next step raises it in the handler
                 error = raised
 
-    def _step(
-        self, steps: Generator[Any, None, _T], error: BaseException | None, request: _Request
+    def _step[T](
+        self, steps: Generator[Any, None, T], error: BaseException | None, request: _Request
     ) -> object:
         """Run one step. Return the future that the handler waits for, or None if it only yields."""
         now_s = self._pacer.now_s

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, TypeVar
+from typing import Final
 
 from gossip_price.api.routes.price_list import (
     CALL_PRICES_MAX,
@@ -23,12 +23,11 @@ EVENT_DOCUMENT_BYTES_MAX: Final = 1024 * 1024
 #: No further events are kept for sharing once they have this size. The same limit applies to
 #: single prices, without their epochs.
 SHARED_BYTES_MAX: Final = 8 * 1024 * 1024
-_T = TypeVar("_T")
 
 
-def split_events(
-    items: Sequence[_T], documents: Iterable[Document], *, is_brief: bool
-) -> Iterator[Sequence[_T]]:
+def split_events[T](
+    items: Sequence[T], documents: Iterable[Document], *, is_brief: bool
+) -> Iterator[Sequence[T]]:
     """Split prices of the epochs `documents` into groups that fit in one event."""
     size = CALL_PRICES_MAX
     for document in documents:

@@ -9,7 +9,7 @@ import asyncio
 import math
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from starlette.requests import Request
 from starlette.types import Receive, Scope, Send
@@ -38,7 +38,6 @@ from gossip_price.readmodel.archive import (
 
 #: Prices, each with the parts of its JSON.
 _Encoded = list[tuple[FoundPrice, Sequence[bytes]]]
-_T = TypeVar("_T")
 
 
 class PriceStream:
@@ -113,13 +112,13 @@ class PriceStream:
             await asyncio.sleep(0)
         return found
 
-    async def _share(
-        self, scope: Scope, key: tuple[object, ...], search: Callable[[], Awaitable[_T]]
-    ) -> _T:
+    async def _share[T](
+        self, scope: Scope, key: tuple[object, ...], search: Callable[[], Awaitable[T]]
+    ) -> T:
         """Search once for the streams that open together, as all do after a restart."""
         key = (self._proven.number, *key)
 
-        async def run() -> _T:
+        async def run() -> T:
             try:
                 return await search()
             finally:
@@ -127,7 +126,7 @@ class PriceStream:
 
         if key not in self._searches:
             self._searches[key] = start_paced(scope, run)
-        task: asyncio.Task[_T] = self._searches[key]
+        task: asyncio.Task[T] = self._searches[key]
         return await asyncio.shield(task)
 
     async def _send_found(self, stream: Stream, found: _Encoded, options: PriceOptions) -> None:

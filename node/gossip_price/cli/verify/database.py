@@ -8,7 +8,7 @@ import math
 from collections.abc import AsyncGenerator, Iterator
 from contextlib import closing, contextmanager, suppress
 from operator import itemgetter
-from typing import Final, TypeVar
+from typing import Final
 
 import asyncpg
 
@@ -40,7 +40,6 @@ _EMBEDDED_HINT: Final = (
 _LIST_UNREADABLE: Final = """
 SELECT name FROM unnest($1::text[]) AS name WHERE NOT has_table_privilege(name, 'SELECT')
 """
-_T = TypeVar("_T")
 _Rows = Iterator[tuple[float, Stored | Failure]]
 
 
@@ -188,8 +187,8 @@ class Snapshot:
         error = UnprovenError("wrong_epoch", f"{epoch}: {self._broken[epoch]}")
         return Failure.from_error(name_row(row), error)
 
-    def _iterate(self, rows: AsyncGenerator[_T]) -> Iterator[_T]:
-        taken: list[_T] = []
+    def _iterate[T](self, rows: AsyncGenerator[T]) -> Iterator[T]:
+        taken: list[T] = []
 
         # Returns nothing, because asyncio.Runner calls repr() on its task and the task's result.
         async def take() -> None:

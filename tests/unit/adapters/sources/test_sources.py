@@ -359,7 +359,7 @@ async def test_http_error_detail_quotes_the_response_body(server: CannedServer) 
 
 
 async def test_deeply_nested_json_fails_cleanly(server: CannedServer) -> None:
-    body = '{"price":' * 5_000 + "1" + "}" * 5_000  # 3.11 refuses to parse it, 3.12 parses it
+    body = '{"price":' * 5_000 + "1" + "}" * 5_000
     price, _, _ = await observe(at(server, "one", make_response(body)))
     assert price.reason in ("invalid_json", "not_a_number")
 

@@ -11,14 +11,12 @@ import time
 from collections import deque
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import trio
 
 from gossip_price.adapters.libp2p.limits import PAUSE_MAX_S
 from gossip_price.adapters.rate_limiter import LeakyBucket
-
-T = TypeVar("T")
 
 #: trio takes many short steps. It may take them for this long before asyncio runs again.
 TIME_SLICE_S: Final = 0.002
@@ -131,7 +129,7 @@ class Tasks:
             GUEST.nursery.start_soon(run)
         return scope
 
-    async def call(
+    async def call[T](
         self,
         work: Callable[..., Awaitable[T]],
         *args: object,

@@ -7,7 +7,7 @@ with the resulting event, so it reads in execution order and still does no I/O.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from gossip_price.core import events as ev
 from gossip_price.core.events import Diagnostic, DiagnosticKind, Effect
@@ -47,9 +47,6 @@ from gossip_price.proofs.types import (
     StoredRow,
 )
 
-_T = TypeVar("_T")
-_Result = TypeVar("_Result", ev.DigestsRead, ev.RowsRead)
-
 
 class Step(NamedTuple):
     """A statement or journal read to run after a delay, or only the delay if `effect` is None.
@@ -61,7 +58,7 @@ class Step(NamedTuple):
     delay_ms: int = 0
 
 
-Steps = Generator[Step, ev.AuditEvent | None, _T]
+type Steps[T] = Generator[Step, ev.AuditEvent | None, T]
 Expected = Mapping[bytes, tuple[StoredRow, Document]]
 """The correct row and its epoch, by row id."""
 
@@ -155,7 +152,9 @@ class Inspection:
         self._delay_ms = 0
         return (yield Step(effect, delay_ms))
 
-    def try_read(self, effect: ev.AuditEffect, kind: type[_Result]) -> Steps[_Result | None]:
+    def try_read[R: (ev.DigestsRead, ev.RowsRead)](
+        self, effect: ev.AuditEffect, kind: type[R]
+    ) -> Steps[R | None]:
         """Run a read once, and return None if it fails. Raises AbandonedError."""
         event = yield from self.request(effect)
         if isinstance(event, kind):
@@ -166,7 +165,9 @@ class Inspection:
             raise AbandonedError
         return None
 
-    def read(self, effect: ev.AuditEffect, kind: type[_Result]) -> Steps[_Result | None]:
+    def read[R: (ev.DigestsRead, ev.RowsRead)](
+        self, effect: ev.AuditEffect, kind: type[R]
+    ) -> Steps[R | None]:
         """Run a read with retries, and return None if it is skipped. Raises AbandonedError."""
         for _ in range(AUDIT_FAILURES_MAX if self._is_scan else 1):
             result = yield from self.try_read(effect, kind)

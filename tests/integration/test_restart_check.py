@@ -6,7 +6,6 @@ Both are the real `run_member` or `run_bootstrap`, in this process and without s
 import asyncio
 import json
 import random
-import uuid
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -119,10 +118,8 @@ async def read_problems(url):
 
 
 async def can_start(start, role, **variables):
-    # A failed start leaves its journal locked, because it normally ends the process.
-    journal = f"{uuid.uuid4()}.sqlite"
     try:
-        async with start(role, journal, **variables):
+        async with start(role, "second.sqlite", **variables):
             return True
     except (ProblemsError, DocumentError, OSError):
         return False

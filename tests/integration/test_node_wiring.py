@@ -169,9 +169,16 @@ async def test_export_of_old_history_warns_only_of_rounds_that_the_member_missed
         assert output.out.count(",THIN-USD,") == 1
         return re.findall(r"may lack the rounds from (\S+)", output.err)
 
+    def has_recognised_its_database(response):
+        """Until then, the member doubts its whole history. The gaps come from a cached snapshot."""
+        status = response.json()
+        return status["database"]["reachable"] and all(
+            gap["start"] > START for gap in status["gaps"]
+        )
+
     for _ in range(2):
         with member.run(**settings, GP_DATABASEURL=postgres_url):
-            member.wait_for("/api/v1/status", lambda got: got.json()["database"]["reachable"])
+            member.wait_for("/api/v1/status", has_recognised_its_database)
             assert await export(3) == []
             assert await export(4) == [format_s(START + 600 * 3)]
         # After a week of further rounds, the journal would have pruned these reports.

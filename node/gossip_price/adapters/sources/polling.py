@@ -7,13 +7,14 @@ from typing import Final
 
 from gossip_price.adapters.sources.schedule import Observation
 from gossip_price.ports import Clock
-from gossip_price.pricing.quotes import Quote, QuoteResult, get_quote, is_unlisted
+from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote, is_unlisted
 from gossip_price.proofs.types import Now
 
 #: The longest delay before a failed poll is repeated.
 REPEAT_MS_MAX: Final = 3_600_000
 #: A poll that missed its deadline is repeated once this soon, while its connection is still open.
 LATE_REPEAT_MS_MAX: Final = 10_000
+_UNANSWERED: Final = SourceError("timeout", "no response to the last poll")
 
 Query = Callable[[Sequence[str], dict[str, QuoteResult], Observation], Coroutine[None, None, None]]
 """Queries a source for pairs, and adds each result to the dictionary as it arrives."""
@@ -65,6 +66,11 @@ class Poller:
             self._results = new
             self._keep(pairs, now.mono_ms)
             results.update(new | {pair: quote for pair, (quote, _) in self._quotes.items()})
+
+    def find_covered(self) -> dict[str, SourceError]:
+        """Return the errors of the last poll for the pairs that reuse an earlier quote."""
+        results = {pair: self._results.get(pair, _UNANSWERED) for pair in self._quotes}
+        return {pair: one for pair, one in results.items() if isinstance(one, SourceError)}
 
     def _is_current(self, quote: Quote, polled_ms: int, now: Now) -> bool:
         age_ms = now.mono_ms - polled_ms if quote.time_ms is None else now.wall_ms - quote.time_ms

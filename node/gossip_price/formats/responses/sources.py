@@ -44,6 +44,7 @@ class SourceAnswer(ResponseBody):
         Meta(
             description="A short label for what is wrong with the result, such as `stale`, or null."
             " Among three or more sources, an `outlier` or `out_of_range` price may still count."
+            " After a failed poll, `price` is the earlier quote, which counts until `maxAge`."
         ),
     ]
     detail: Annotated[

@@ -1,7 +1,8 @@
 // The prices that each node has last sent, before any verification.
 
 import { NodeError, asFailure } from "./client-errors.js";
-import { AGE_MARGIN_S, getPairs, listPrices, peekRound } from "./client-prices.js";
+import { getPairs, listPrices, peekRound } from "./client-prices.js";
+import { computeAgeMaxS } from "./verify-epochs.js";
 import { AHEAD_MAX_S } from "./verify-epochs.js";
 
 /** Limit on a price that is kept unread. One with the signatures of 256 members has about 55 kB. */
@@ -53,7 +54,7 @@ export class Listings {
   isPriced(pair) {
     const [active] = this.#checker.epochs.chain.listLive();
     const ageS = Date.now() / 1000 - this.getRound(pair);
-    return getPairs(active).has(pair) && ageS <= 2 * active.interval + AGE_MARGIN_S;
+    return getPairs(active).has(pair) && ageS <= computeAgeMaxS(active.interval);
   }
 }
 

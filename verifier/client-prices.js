@@ -10,8 +10,6 @@ import { Unproven } from "./verify-errors.js";
 
 /** Limit on the prices in a response or a stream event. */
 export const PRICES_MAX = 100;
-/** The default maximum age of a current price is two intervals plus this margin. */
-export const AGE_MARGIN_S = 60;
 const PROOF_HASHES_MAX = 16;
 
 const bands = new WeakMap();

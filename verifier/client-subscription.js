@@ -2,10 +2,10 @@
 
 import { NodeError, asFailure, summarize } from "./client-errors.js";
 import { GRACE_S } from "./client-node.js";
-import { AGE_MARGIN_S, listPrices, peekRound, readPrice } from "./client-prices.js";
+import { listPrices, peekRound, readPrice } from "./client-prices.js";
 import { prove } from "./client-proof.js";
 import { monotonicS, within } from "./client-waiting.js";
-import { AHEAD_MAX_S } from "./verify-epochs.js";
+import { AHEAD_MAX_S, computeAgeMaxS } from "./verify-epochs.js";
 
 const BACKOFF_MIN_S = 0.25;
 const BACKOFF_MAX_S = 10;
@@ -93,12 +93,12 @@ export class Subscription {
     return reason === "unavailable" || (reason === "epoch_untrusted" && isFound);
   }
 
-  /** Whether even the round after the last price would be too old by now. */
+  /** Whether the last price, or with `maxAge` even the next one, is too old by now. */
   #isOverdue() {
     const interval = this.#checker.epochs.chain.listLive()[0]?.interval ?? 0;
-    return (
-      monotonicS() - this.#arrivedAt > interval + (this.#checker.maxAge ?? interval + AGE_MARGIN_S)
-    );
+    const { maxAge = null } = this.#checker;
+    const limitS = maxAge === null ? computeAgeMaxS(interval) : interval + maxAge;
+    return monotonicS() - this.#arrivedAt > limitS;
   }
 
   async #follow(node) {

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from gossip_price.adapters.node_api import NodeError
 from gossip_price.client.node import Node
 from gossip_price.client.prices import PriceChecker, list_prices, peek_round
-from gossip_price.proofs.epoch_book import AGE_MARGIN_S, AHEAD_MAX_S
+from gossip_price.proofs.epoch_book import AHEAD_MAX_S, compute_age_max_s
 
 #: Limit on a price that is kept unread. One with the signatures of 256 members has about 55 kB.
 PRICE_BYTES_MAX: Final = 128 << 10
@@ -67,7 +67,7 @@ class Listings:
         """Return whether a node claims a price so recent that it needs no database to serve it."""
         active = self._checker.list_live()[0]
         age_s = time.time() - self.get_round(pair)
-        return pair in active.pair_set and age_s <= 2 * active.interval + AGE_MARGIN_S
+        return pair in active.pair_set and age_s <= compute_age_max_s(active.interval)
 
 
 def _select(body: bytes, pairs: Sequence[str]) -> dict[str, dict[str, Any]]:

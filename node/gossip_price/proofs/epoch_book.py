@@ -22,8 +22,6 @@ from gossip_price.proofs.types import ClaimedRow
 
 #: How far a current price's round may be ahead of the verifier's clock.
 AHEAD_MAX_S: Final = 30
-#: The default maximum age of a current price is two intervals plus this margin.
-AGE_MARGIN_S: Final = 60
 #: Anyone can add invalid signatures to a handover, and each one takes time to check.
 HANDOVER_SIGNATURES_MAX: Final = 1_024
 
@@ -100,8 +98,8 @@ class EpochBook:
     ) -> Document:
         """Return the document as `find` does, if a price of `round_` is current at `now_s`.
 
-        `max_age_s` defaults to twice the epoch's interval plus AGE_MARGIN_S. Raises as `find` does,
-        or with the reason `epoch_conflict`, `epoch_retired`, `too_old` or `from_future`.
+        `max_age_s` defaults to `compute_age_max_s`. Raises as `find` does, or with the reason
+        `epoch_conflict`, `epoch_retired`, `too_old` or `from_future`.
         """
         check_max_age(max_age_s)
         document = self.find(epoch, round_)
@@ -290,8 +288,13 @@ def check_max_age(max_age_s: object) -> None:
         raise ValueError(f"max_age: expected 0 or more seconds, got {max_age_s!r}")
 
 
+def compute_age_max_s(interval_s: int) -> int:
+    """Return the age above which clients refuse a price by default. It allows one lost round."""
+    return 2 * interval_s + 60
+
+
 def _check_age(age_s: float, document: Document, max_age_s: float | None) -> None:
-    limit_s = 2 * document.interval + AGE_MARGIN_S if max_age_s is None else max_age_s
+    limit_s = compute_age_max_s(document.interval) if max_age_s is None else max_age_s
     if not age_s <= limit_s:
         raise UnprovenError(
             "too_old",

@@ -4649,7 +4649,10 @@ spec:
     - alert: GossipPricePairUnpriced
       expr: count by (namespace, app_kubernetes_io_instance) (avg by (namespace, app_kubernetes_io_instance,
         pair) (gossip_price_rounds_unpriced_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
-        >= 3) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePairUnpriced",alertstate="firing"})
+        >= 3 or avg by (namespace, app_kubernetes_io_instance, pair) (gossip_price_rounds_unpriced_in_a_row{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        >= 2 and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        > 60) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePairUnpriced",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4662,8 +4665,9 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: '{{ if eq $value $value }}{{ $value }} pairs have had no price in 3 consecutive rounds.{{
-          else }}A pair has had no price in three consecutive proven rounds.{{ end }}'
+        summary: '{{ if eq $value $value }}{{ $value }} pairs have had no price in consecutive rounds.{{
+          else }}A pair has had no price in two consecutive proven rounds, or in three if rounds last
+          a minute or less.{{ end }}'
         description: Too few members observe these pairs, or their observations differ too much. The unpriced
           log events name the pairs.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePairUnpriced.md

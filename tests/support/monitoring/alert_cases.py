@@ -586,6 +586,17 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             fires=_NETWORK,
         ),
         Case(
+            "two rounds that are longer than a minute",
+            {("rounds_unpriced_in_a_row", "a", PAIR): "2", ("interval_seconds", "a", ""): "61"},
+            at=0,
+            fires=_NETWORK,
+        ),
+        Case(
+            "two rounds of a minute",
+            {("rounds_unpriced_in_a_row", "a", PAIR): "2", ("interval_seconds", "a", ""): "60"},
+            at=0,
+        ),
+        Case(
             "only a disconnected node has a stale count",
             {
                 ("rounds_unpriced_in_a_row", "a", PAIR): "3",

@@ -15,8 +15,8 @@ import { listOf, objectOf } from "./verify-input.js";
 
 /** How far a current price's round may be ahead of the verifier's clock. */
 export const AHEAD_MAX_S = 30;
-/** The default maximum age of a current price is two intervals plus this margin. */
-const AGE_MARGIN_S = 60;
+/** Return the age above which clients refuse a price by default. It allows one lost round. */
+export const computeAgeMaxS = (intervalS) => 2 * intervalS + 60;
 /** Anyone can add invalid signatures to a handover, and each one takes time to check. */
 const HANDOVER_SIGNATURES_MAX = 1024;
 const BOOKS_PER_LIST_MAX = 16;
@@ -112,7 +112,7 @@ class EpochBook {
         `epoch ${document.epoch} was replaced at Unix time ${end}, so its members no longer set the price; fetch a newer price`,
       );
     const ageS = nowS - round;
-    const limitS = maxAge ?? 2 * document.interval + AGE_MARGIN_S;
+    const limitS = maxAge ?? computeAgeMaxS(document.interval);
     if (ageS > limitS)
       throw new Unproven(
         "too_old",

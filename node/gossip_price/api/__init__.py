@@ -14,6 +14,7 @@ from gossip_price.api.routes.bootstrap import make_absent_routes
 from gossip_price.api.routes.events import make_event_routes
 from gossip_price.api.routes.evidence import make_evidence_routes
 from gossip_price.api.routes.hermes import make_hermes_routes
+from gossip_price.api.routes.monitors import make_monitor_routes
 from gossip_price.api.routes.network import NetworkPage, make_network_routes
 from gossip_price.api.routes.prices import make_price_routes
 from gossip_price.api.routes.rounds import make_round_routes
@@ -33,6 +34,7 @@ __all__ = [
     "make_evidence_routes",
     "make_hermes_routes",
     "make_metrics_routes",
+    "make_monitor_routes",
     "make_network_routes",
     "make_page_routes",
     "make_price_routes",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from starlette.routing import BaseRoute
 
@@ -16,6 +16,7 @@ from gossip_price.api import (
     make_event_routes,
     make_evidence_routes,
     make_hermes_routes,
+    make_monitor_routes,
     make_network_routes,
     make_page_routes,
     make_price_routes,
@@ -30,6 +31,7 @@ from gossip_price.parsing.pyth_feeds import PythFeed
 from gossip_price.ports import Observer
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.agreement import Agreement
+from gossip_price.readmodel.alerts import find_alerts
 from gossip_price.readmodel.archive import (
     Archive,
     Gaps,
@@ -51,7 +53,8 @@ class NodeSite:
     `database_url` returns the current Postgres URL, and always fails unless `has_database`.
     `restored` is the state loaded from the journal at startup. `get_sources` returns the sources of
     the latest observation. It and `evidence` are None without a signing key, and `is_simulated`
-    then says whether the members' prices are simulated, if that is known.
+    then says whether the members' prices are simulated, if that is known. `get_failing_since` is
+    that of `SourceSwitch`.
     """
 
     def __init__(
@@ -63,6 +66,7 @@ class NodeSite:
         restored: RestoredState,
         database_url: Callable[[], str],
         get_sources: Callable[[], Sequence[HttpPriceSource]] | None,
+        get_failing_since: Callable[[], Mapping[str, float]] = dict,
         has_database: bool = True,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
@@ -103,6 +107,9 @@ class NodeSite:
         ]
         jumps = Jumps(newest, get_chain, lambda: read_wall_ms() / 1000)
         self.get_jumps = jumps.get_counts
+
+        def list_alerts() -> list[str]:
+            return find_alerts(jumps, get_failing_since(), read_wall_ms() / 1000)
 
         def get_seen() -> Collection[SourcePrice]:
             sources = () if get_sources is None else get_sources()
@@ -186,6 +193,7 @@ class NodeSite:
                 get_names=context.get_names,
             ),
             *make_network_routes(network, self.list_faults),
+            *make_monitor_routes(self.list_faults, list_alerts),
             *make_docs_routes(),
             *make_page_routes(),
         )

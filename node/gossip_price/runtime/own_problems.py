@@ -46,6 +46,13 @@ def find_epoch_problems(watch: NetworkWatch) -> Iterator[OwnProblem]:
         yield "does not support the protocol of a pending epoch", detail
 
 
+def find_round_problems(machine: Machine, now: Now) -> Iterator[OwnProblem]:
+    """Yield a problem while the member skips rounds. Their earlier prices can look current."""
+    if machine.is_repeating(now):
+        problem = "signs no new prices, because it has signed this round before"
+        yield problem, "(its clock is behind, or was ahead; check the system time)"
+
+
 class StorageProblems:
     """Finds the problems of the journal, and of writes to a database that is connected.
 

@@ -20,6 +20,7 @@ from gossip_price.api import (
     make_absent_routes,
     make_docs_routes,
     make_evidence_routes,
+    make_monitor_routes,
     make_network_routes,
     make_page_routes,
     make_status_routes,
@@ -64,6 +65,7 @@ class BootstrapSite:
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
             *make_network_routes(network, self.list_faults),
+            *make_monitor_routes(self.list_faults),
             *make_absent_routes(),
             *make_evidence_routes(None, context.get_chain, read_wall_ms),
             *make_docs_routes(),

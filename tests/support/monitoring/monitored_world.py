@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections import defaultdict
 from types import SimpleNamespace
 
+import httpx
 from prometheus_client import CollectorRegistry
 
+from gossip_price.api import make_app
 from gossip_price.core import events as ev
 from gossip_price.network.keys import format_address
 from gossip_price.network.protocols import advertise_protocol
@@ -19,6 +21,7 @@ from gossip_price.network.status_response import StatusEvidence
 from gossip_price.ports import Connection, StoreUnavailableError
 from gossip_price.readmodel.status import Self
 from gossip_price.runtime.node_site import NodeSite
+from gossip_price.runtime.own_problems import find_round_problems
 from gossip_price.runtime.site import BootstrapSite, NodeContext
 from gossip_price.telemetry import metrics
 from support.protocol.networks import START
@@ -37,6 +40,7 @@ class Process:
         self.own_problems = []
         self.ready_problems = {}
         self.outliers = []
+        self.failing_since = {}
         self.source = SimpleNamespace(
             seen=(), simulated=False, queried_s=None, get_errors=dict, describe_rejected=dict
         )
@@ -49,7 +53,10 @@ class Process:
             node,
             lambda: world.list_peers(node),
             find_problems=lambda: self.ready_problems,
-            find_own_problems=lambda: self.own_problems,
+            find_own_problems=lambda: [
+                *self.own_problems,
+                *find_round_problems(machine, world.now(node)),
+            ],
         )
         self.site = site = NodeSite(
             context,
@@ -59,6 +66,7 @@ class Process:
             database_url=_refuse_reads,
             has_database=False,
             get_sources=(lambda: [self.source]) if is_member else None,
+            get_failing_since=lambda: self.failing_since,
             evidence=SimpleNamespace(watch=watch, recorder=recorder, observe=lambda _event: None),
         )
 
@@ -78,6 +86,8 @@ class Process:
             metrics.EvidenceCollector(tuple, watch, recorder.describe),
             metrics.FaultCollector(site.list_faults),
             metrics.HealthCollector(context.find_problems, int),
+            metrics.JumpCollector(site.get_jumps),
+            metrics.SourceCollector(lambda: ({}, {}), lambda: self.failing_since),
             metrics.MembersCollector(
                 lambda: world.now(node),
                 lambda: node.chain.get_current(wall_s()),
@@ -140,13 +150,23 @@ class MonitoredWorld(World):
         self._running = self.nodes[self.replica if target == "replica" else target]
         return self.processes[self._running.index]
 
+    async def request(self, target, path):
+        """Return a target's response to a GET request."""
+        transport = httpx.ASGITransport(make_app(self.select(target).site.routes))
+        async with httpx.AsyncClient(transport=transport, base_url="http://node") as client:
+            return await client.get(path)
+
     def list_running(self):
         members = [node.index for node in self.nodes[: self.replica] if node.alive]
         return [*members, "replica", "bootstrap"]
 
+    @property
+    def next_scrape_s(self):
+        return FIRST_SCRAPE + 60 * self.minute
+
     def run_minutes(self, count):
         for _ in range(count):
-            self.run_until(FIRST_SCRAPE + 60 * self.minute)
+            self.run_until(self.next_scrape_s)
             for target in self.list_running():
                 for family in self.select(target).registry.collect():
                     for one in family.samples:

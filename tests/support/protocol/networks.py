@@ -137,6 +137,7 @@ class SampleNetwork:
         return make_network(
             size,
             interval=self.document.interval,
+            settle=self.document.settle,
             pairs=pairs or self.document.pairs,
             network_id=self.document.network_id,
             epoch=self.document.epoch + 1,

@@ -27,7 +27,7 @@ EVENTS = {
     "the node's own problems": """
         network_file_refused epoch_refused restart_would_fail manifest_invalid protocol_unknown
         journal_damaged journal_dropped poison format1_reports_pending format1_reports_unreadable
-        key_copied key_elsewhere report_damaged""",
+        key_copied key_elsewhere report_damaged round_repeated""",
     "readiness": """
         key_in_use journal_failed journal_backdated peerstore_not_kept signer_failed signer_error
         signature_dropped clock_stepped""",
@@ -35,7 +35,7 @@ EVENTS = {
         store_down store_connect_failed store_watch_failed network_file_outdated""",
     "sources, members and overdue prices, once prices are affected": """
         not_observed source_failing proxy_not_used deviation disagreement unpriced round_lost
-        round_repeated rejected peer_refused validator_failed peer_handler_failed manifest_differs
+        rejected peer_refused validator_failed peer_handler_failed manifest_differs
         """,
     "none, because the event does not last": """
         journal_in_use journal_rescued not_closed_cleanly source_failed_briefly price_jumped

@@ -50,7 +50,7 @@ _SLOT_POLL_S: Final = 0.05
 _RETRY: Final = {"retry-after": "2"}
 #: These are never refused, and wait only if their own client polls them heavily.
 _MONITORING: Final = frozenset(
-    {"/livez", "/readyz", "/metrics", "/api/v1/status", "/api/v1/health"}
+    {"/livez", "/readyz", "/metrics", "/api/v1/status", "/api/v1/health", "/api/v1/alerts"}
 )
 _SCOPE_KEY: Final = "gossip_price.paced_request"
 _PACING_KEY: Final = "gossip_price.pacing"

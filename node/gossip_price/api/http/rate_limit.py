@@ -34,7 +34,7 @@ CLIENTS_MAX: Final = 4_096
 _HOST_CHARS_MAX: Final = 64
 _PREFIXES: Final = ("/api/v1/", "/hermes/", "/evidence/")
 #: The operator and uptime monitors need a response even during a flood from their address.
-_EXEMPT: Final = frozenset({"/api/v1/status", "/api/v1/health"})
+_EXEMPT: Final = frozenset({"/api/v1/status", "/api/v1/health", "/api/v1/alerts"})
 
 
 class Limits(NamedTuple):

@@ -1,4 +1,4 @@
-"""The network as this node sees it: `/api/v1/network`, and its verdict at `/api/v1/health`."""
+"""The network as this node sees it: `/api/v1/network`."""
 
 from __future__ import annotations
 
@@ -12,9 +12,8 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
-from gossip_price.api.http.problems import ProblemError
 from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
-from gossip_price.formats.responses.network import Network, NetworkFault, NetworkHealth
+from gossip_price.formats.responses.network import Network, NetworkFault
 from gossip_price.network.status_response import StatusDegraded, StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
@@ -87,7 +86,7 @@ class NetworkPage:
 def make_network_routes(
     page: NetworkPage, list_faults: Callable[[], list[NetworkFault]] = list
 ) -> list[BaseRoute]:
-    """Return the `/api/v1/network` route, served from `page`, and `/api/v1/health`."""
+    """Return the `/api/v1/network` route, served from `page`."""
 
     async def network(request: Request) -> Response:
         Parameters(request, ())
@@ -95,15 +94,4 @@ def make_network_routes(
         body = page.read_with(list_faults())
         return Response(body, media_type="application/json", headers=headers)
 
-    async def health(_request: Request) -> Response:
-        # The query is not checked, because monitors add parameters to bypass caches.
-        if faults := list_faults():
-            detail = "; ".join(fault.text for fault in faults)
-            raise ProblemError(503, detail, headers={"retry-after": "60"})
-        body = msgspec.json.encode(NetworkHealth(health="healthy"))
-        return Response(body, media_type="application/json", headers={"cache-control": "no-store"})
-
-    return [
-        Route("/api/v1/network", network, methods=["GET"]),
-        Route("/api/v1/health", health, methods=["GET"]),
-    ]
+    return [Route("/api/v1/network", network, methods=["GET"])]

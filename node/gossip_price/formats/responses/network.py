@@ -176,7 +176,7 @@ class NetworkFault(ResponseBody):
 
 
 class NetworkHealth(ResponseBody):
-    """This node sees no fault."""
+    """This node has nothing to report."""
 
     health: Literal["healthy"]
 

@@ -43,11 +43,18 @@ class Jumps:
         self._get_chain = get_chain
         self._prices = {one.row.pair: one.row.price for one in newest}
         self._round = NewestRound(wall_s)
+        self._wall_s = wall_s
         self._counts: dict[str, int] = {}
+        self._latest_s: dict[str, float] = {}
 
     def get_counts(self) -> Mapping[str, int]:
         """Return the number of jumps per pair, with 0 for current pairs that have had none."""
         return dict.fromkeys(self._get_chain().newest.listed_pairs, 0) | self._counts
+
+    def list_recent(self, age_max_s: float) -> list[str]:
+        """Return the pairs that have jumped within that time, even if the clock was set back."""
+        now_s = self._wall_s()
+        return [pair for pair, time_s in self._latest_s.items() if abs(now_s - time_s) < age_max_s]
 
     def observe(self, diagnostic: Diagnostic) -> None:
         """Check a proven report for jumps, unless the same or a later round was already checked."""
@@ -68,6 +75,7 @@ class Jumps:
         self._prices.update(compress(zip(pairs, prices, strict=False), prices))
         for pair in jumped:
             self._counts[pair] = self._counts.get(pair, 0) + 1
+            self._latest_s[pair] = self._wall_s()
         if jumped:
             _log_jumps(diagnostic.round, jumped)
 

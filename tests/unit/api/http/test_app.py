@@ -35,6 +35,7 @@ ROUTES = [
     Route("/api/v1/hello", hello),
     Route("/api/v1/status", hello),
     Route("/api/v1/health", hello),
+    Route("/api/v1/alerts", hello),
     Route("/livez", hello),
     Route("/metrics", hello),
     Route("/broken", broken),
@@ -68,7 +69,7 @@ async def test_rate_limit_spares_other_clients_and_probes() -> None:
     while limiter.get("127.0.0.1").take(1):
         pass
     assert (await client.get("/api/v1/hello")).status_code == 429
-    for path in ("/livez", "/metrics", "/api/v1/status", "/api/v1/health"):
+    for path in ("/livez", "/metrics", "/api/v1/status", "/api/v1/health", "/api/v1/alerts"):
         assert (await client.get(path)).status_code == 200
     assert (await connect(app, "192.0.2.7").get("/api/v1/hello")).status_code == 200
 

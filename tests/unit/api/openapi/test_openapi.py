@@ -25,6 +25,7 @@ from gossip_price.api import (
     make_docs_routes,
     make_event_routes,
     make_evidence_routes,
+    make_monitor_routes,
     make_network_routes,
     make_price_routes,
     make_round_routes,
@@ -278,6 +279,7 @@ def test_documented_paths_equal_served_paths(node: ApiNode) -> None:
         *make_source_routes(None, list),
         *make_evidence_routes(None, lambda: node.chain, int),
         *make_network_routes(facts),
+        *make_monitor_routes(list),
         *make_status_routes(dict),
         *HistorySite(
             node.journal,

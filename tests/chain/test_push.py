@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import json
 import time
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from chain.client import Anvil, Contract
 from chain.programs import KEY, start_anvil, start_pusher
+from gossip_price.cli import run
 from gossip_price.evm.contracts import make_network_code, read_contracts
 from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.merkle import pad_pair
 from support.api.api_node import ApiNode
 from support.evm.evm_chain import use_release
 from support.evm.evm_rpc import serve
+from support.evm.rate_limit import TokenBucket
 from support.protocol.crafted import hand_over
 from support.protocol.networks import PAIR, PRICE, make_network
 
@@ -67,6 +71,30 @@ async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_le
     events = {event["event"] for event in pusher.events}
     assert ("contract_outdated" in events) == (version == 1)
     assert not events & {"mined_in_vain", "refused", "rejected", "crashed"}
+    node.journal.close()
+
+
+async def test_deployment_and_update_pass_a_small_rate_limit(tmp_path: Path, capsys) -> None:
+    network = make_network(4, start=int(time.time()) // 15 * 15)
+    node = ApiNode(network, tmp_path)
+    node.prove(network.signed(0))
+    (tmp_path / "key").write_text(KEY.hex())
+    epochs = {"epochs": [json.loads(network.document.canonical)]}
+    (tmp_path / "network.json").write_text(json.dumps(epochs))
+    bucket = TokenBucket(5, 2, time.monotonic)
+    with start_anvil() as anvil:
+        proxy = SimpleNamespace(handle=lambda method, params: anvil.request(method, *params))
+        with serve(proxy, bucket.admit) as chain:
+            options = ["--chain", chain, "--key", str(tmp_path / "key")]
+            assert run(["deploy", *options, "--network", str(tmp_path / "network.json")]) == 0
+            _, address = capsys.readouterr().out.split()
+            options += ["--contract", address]
+            async with node.serve() as url, start_pusher(*options, "--url", url) as pusher:
+                await pusher.wait_for("mined")
+        contract = Contract(anvil, address, read_contracts()["PriceNetwork"].abi)
+        assert contract.functions.latest(pad_pair(PAIR)).call() == (PRICE, network.round(0))
+        assert anvil.request("eth_blockNumber") == "0x2"  # a block for each transaction
+    assert "rpc_unavailable" not in {event.get("reason") for event in pusher.events}
     node.journal.close()
 
 

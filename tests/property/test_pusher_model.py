@@ -16,7 +16,7 @@ from contextlib import closing, suppress
 
 import pytest
 
-from gossip_price.evm import bidding, fees, wallet
+from gossip_price.evm import bidding, fees, rpc, wallet
 from gossip_price.evm.calldata import encode_follow, hash_terms
 from gossip_price.evm.rpc import Rpc
 from gossip_price.evm.state import list_state_calls
@@ -40,6 +40,12 @@ FAULTS = (
 )
 #: Faults after which a transaction may revert although the pusher did nothing wrong.
 EXCUSES = {"reorganise", "lag", "stale_calls", "restart", "competitor", "handover"}
+
+
+@pytest.fixture(autouse=True)
+def _skip_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each refusal stands for a rate limit that outlasts the pauses."""
+    monkeypatch.setattr(rpc, "_PAUSES_S", ())
 
 
 class Run:

@@ -22,6 +22,9 @@ from gossip_price.parsing.redaction import redact_url
 _MESSAGE_LENGTH_MAX: Final = 200
 #: A read that has taken this long is not repeated, because its error may be a gateway's timeout.
 _REPEAT_S: Final = 3
+#: The pauses before the repetitions of a request that a rate limit refuses. One is too few if a
+#: standby shares the limit. A refusal that outlasts them may be a quota's, and must be reported.
+_PAUSES_S: Final = (1, 2, 2)
 
 Block = int | str
 """A block number, `latest` or `pending`."""
@@ -78,7 +81,10 @@ class Provider(Protocol):
 
 
 class Rpc:
-    """One chain's endpoint. Methods raise only RpcError. Reads are repeated, but `send` is not."""
+    """One chain's endpoint. Methods raise only RpcError.
+
+    Reads are repeated after most errors, but `send` only after a rate limit.
+    """
 
     def __init__(self, provider: Provider) -> None:
         self._provider = provider
@@ -152,8 +158,8 @@ class Rpc:
         return self._request("eth_estimateGas", _parse_number, call, _format_block(block))
 
     def send(self, raw: bytes) -> None:
-        """Broadcast a signed transaction."""
-        self._request_once("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
+        """Broadcast a signed transaction. A repetition has the same bytes, so it is mined once."""
+        self._request_paced("eth_sendRawTransaction", _parse_bytes, f"0x{raw.hex()}")
 
     def _request[T](
         self,
@@ -166,12 +172,23 @@ class Rpc:
         deadline = time.monotonic() + _REPEAT_S
         for _ in range(READ_ATTEMPTS - 1):
             try:
-                result = self._request_once(method, parse, *params)
+                result = self._request_paced(method, parse, *params)
                 if not is_behind(result) or time.monotonic() > deadline:
                     return result
             except ResponseError as error:
                 if error.cause in NOT_REPEATED or time.monotonic() > deadline:
                     raise
+        return self._request_paced(method, parse, *params)
+
+    def _request_paced[T](self, method: str, parse: Callable[[Any], T], *params: object) -> T:
+        """Wait for a short rate limit. A caller that started again would meet it at every try."""
+        for pause_s in _PAUSES_S:
+            try:
+                return self._request_once(method, parse, *params)
+            except RpcError as error:
+                if error.cause is not Cause.RATE_LIMITED or error.retry_after_s > max(_PAUSES_S):
+                    raise
+                time.sleep(max(pause_s, error.retry_after_s))
         return self._request_once(method, parse, *params)
 
     def _request_once[T](self, method: str, parse: Callable[[Any], T], *params: object) -> T:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
@@ -167,12 +167,18 @@ def _hex(value: Any) -> str:
 
 
 @contextmanager
-def serve(chain: RpcChain) -> Iterator[str]:
-    """Serve the chain over HTTP on a free local port, and yield its URL."""
+def serve(chain: RpcChain, admit: Callable[[], bool] = lambda: True) -> Iterator[str]:
+    """Serve the chain over HTTP on a free local port, and yield its URL.
+
+    A request gets status 429 unless `admit` returns true.
+    """
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             request = json.loads(self.rfile.read(int(self.headers["content-length"])))
+            if not admit():
+                self.send_error(429)
+                return
             response: dict[str, Any] = {"jsonrpc": "2.0", "id": request["id"]}
             try:
                 response["result"] = chain.handle(request["method"], request.get("params") or [])

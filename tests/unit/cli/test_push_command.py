@@ -17,6 +17,7 @@ import pytest
 
 from gossip_price.adapters import rpc_errors
 from gossip_price.cli import push, run
+from gossip_price.evm import rpc
 from gossip_price.evm.provider import BoundedProvider
 from support.localnet.live_network import make_environment
 
@@ -65,6 +66,7 @@ def endpoint() -> Iterator[Endpoint]:
 @pytest.fixture
 def dry_run(tmp_path: Path, endpoint: Endpoint, capsys, monkeypatch) -> Push:
     monkeypatch.setattr(push, "configure_logs", lambda *_: None)
+    monkeypatch.setattr(rpc, "_PAUSES_S", ())
     (tmp_path / "key").write_text("01" * 32)
     options = ["--key", str(tmp_path / "key"), "--contract", "0x" + "12" * 20, "--dry-run"]
 
@@ -205,6 +207,7 @@ def test_sigterm_ends_a_hung_request(tmp_path: Path, endpoint: Endpoint, monkeyp
 STOPPED_BADLY = """
 import signal, sys, threading, time, weakref
 from gossip_price.cli import run
+from gossip_price.evm import rpc
 from gossip_price.evm.provider import BoundedProvider
 from gossip_price.pusher import shutdown
 from gossip_price.system import hangup

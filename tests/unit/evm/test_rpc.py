@@ -1,4 +1,4 @@
-"""Which requests are repeated for a load balancer whose backends are at different blocks."""
+"""Which requests are repeated, for a load balancer's lagging backends or for a rate limit."""
 
 from __future__ import annotations
 
@@ -42,8 +42,10 @@ def test_read_is_repeated_whatever_the_response(response: object) -> None:
     [
         (LAGGING, 0, READ_ATTEMPTS),
         ({"error": {"code": 3, "message": "execution reverted"}}, 0, 1),
-        ({"error": {"code": -32000, "message": "too many requests"}}, 0, 1),
-        ({"error": {"code": -32005, "message": "slow down"}}, 0, 1),
+        ({"error": {"code": -32000, "message": "too many requests"}}, 0, 4),
+        ({"error": {"code": -32005, "message": "slow down"}}, 0, 4),
+        (RpcError(Cause.RATE_LIMITED, "status 429", retry_after_s=2), 0, 4),
+        (RpcError(Cause.RATE_LIMITED, "status 429", retry_after_s=3), 0, 1),
         ({"error": {"code": -32000, "message": "no backend responded"}}, 5, 1),
         (RpcError(Cause.UNAVAILABLE, "ReadTimeout"), 0, 1),
     ],
@@ -59,6 +61,14 @@ def test_attempts_are_bounded(monkeypatch, response: object, takes_s: int, attem
 def test_transaction_is_sent_once() -> None:
     with pytest.raises(RpcError, match="header not found"):
         Rpc(respond(LAGGING, {"result": "0x07"})).send(b"")
+
+
+def test_rate_limited_transaction_is_repeated_unchanged(monkeypatch) -> None:
+    monkeypatch.setattr(rpc, "time", Mock())
+    provider = respond(RpcError(Cause.RATE_LIMITED, "status 429"), {"result": "0x07"})
+    Rpc(provider).send(b"\1")
+    requests = [one.args for one in provider.make_request.call_args_list]
+    assert requests == 2 * [("eth_sendRawTransaction", ["0x01"])]
 
 
 @pytest.mark.parametrize(("numbers", "found"), [([8, 9], 9), ([8] * READ_ATTEMPTS, 8)])

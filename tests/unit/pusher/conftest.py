@@ -7,7 +7,14 @@ from contextlib import ExitStack, closing
 
 import pytest
 
+from gossip_price.evm import rpc
 from support.evm.push_world import PushWorld
+
+
+@pytest.fixture(autouse=True)
+def _skip_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A pause would take real time, during which a world's clock stands still."""
+    monkeypatch.setattr(rpc, "_PAUSES_S", ())
 
 
 @pytest.fixture

@@ -78,7 +78,7 @@ class NodeSite:
         get_chain = context.get_chain
         find_settled = machine.find_settled
         self._events = EventRing(read_wall_ms())
-        self._history = PostgresHistory(database_url)
+        self._history = PostgresHistory(database_url, has_database=has_database)
         recent = RecentPrices(
             journal,
             restored,

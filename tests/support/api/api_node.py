@@ -100,7 +100,7 @@ class Table:
     def _record_read(self) -> None:
         self.reads += 1
         if not self.is_up:
-            raise StoreUnavailableError("connection refused")
+            raise StoreUnavailableError("the database is unavailable")
 
 
 class ApiNode:

@@ -44,7 +44,8 @@ EVENTS = {
         simulated_prices streams_limited stream_failing max_deviation_high evidence_failed
         manifest_overridden manifest_ignored manifest_without_sources manifest_needs_restart
         maintenance_failed maintenance_blocked retention_held_back audit_failed left_alone
-        sources_ambiguous sources_fragile sources_not_independent member_names_refused""",
+        sources_ambiguous sources_fragile sources_not_independent member_names_refused
+        history_read_failed""",
 }
 
 

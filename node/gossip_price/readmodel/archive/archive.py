@@ -309,7 +309,7 @@ class Archive:
             return (await self._add_bands([read_verified_row(row, book)], book))[0]
         except StoreUnavailableError as error:
             raise OlderUnavailableError(
-                f"the price is not among the recent ones, and the database is unavailable: {error}"
+                f"the price is not among the recent ones, and {error}"
             ) from error
         except UnprovenError as error:
             raise InvalidRowError(error.reason, error.detail) from error
@@ -399,5 +399,5 @@ def _end_early(
     """
     if not prices:
         which = f"prices before {since}" if (since := format_s(complete_from)) else "prices"
-        raise OlderUnavailableError(f"cannot read {which} from the database: {error}") from error
+        raise OlderUnavailableError(f"cannot read {which}: {error}") from error
     return Page(tuple(prices), prices[-1].key)

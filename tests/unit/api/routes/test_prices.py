@@ -258,7 +258,7 @@ async def test_database_outage_serves_recent_prices_and_refuses_older_ones(
     assert [price["id"] for price in page["prices"]] == newest_first(*ROWS)[4:6]
     refused = await client.get(URL, params={"limit": 4, "cursor": page["next"]})
     assert (refused.status_code, refused.headers["retry-after"]) == (503, "5")
-    message = "cannot read prices before 2027-01-16T00:01:30Z from the database: connection refused"
+    message = "cannot read prices before 2027-01-16T00:01:30Z: the database is unavailable"
     assert refused.json()["detail"] == message
     assert (await client.get(f"{URL}/{hex_ids(ROWS[8])[0]}")).status_code == 200
     assert (await client.get(f"{URL}/{hex_ids(ROWS[0])[0]}")).status_code == 503

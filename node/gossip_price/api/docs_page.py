@@ -1,7 +1,8 @@
 """Serves the API reference at `/docs` and `/openapi.json`.
 
-The HTML page is rendered from the OpenAPI document. It has no JavaScript and works without internet
-access. Both are built on the first request, because most nodes never get one.
+The HTML page is rendered from the OpenAPI document. It works without internet access, and its only
+script is the dashboard's choice of theme. Both are built on the first request, because most nodes
+never get one.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
+from gossip_price.api.dashboard import HEADERS
 from gossip_price.api.openapi.document import make_openapi
 
 _CODE = re.compile(r"`([^`]+)`")
@@ -44,7 +46,10 @@ def make_docs_routes() -> list[BaseRoute]:
 
     async def show_page(_request: Request) -> Response:
         _, page = await build()
-        return _make_response(page, "text/html")
+        response = _make_response(page, "text/html")
+        # The default policy forbids the theme's script.
+        response.headers["content-security-policy"] = HEADERS["content-security-policy"]
+        return response
 
     async def show_style(_request: Request) -> Response:
         return _make_response(style, "text/css")
@@ -82,9 +87,11 @@ def make_page(openapi: Mapping[str, Any]) -> str:
             '<meta name="viewport" content="width=device-width, initial-scale=1">',
             '<meta name="color-scheme" content="light dark">',
             f'<title>{title}</title><link rel="icon" href="docs.svg" type="image/svg+xml">',
-            '<link rel="stylesheet" href="docs.css"></head><body>',
+            '<link rel="stylesheet" href="docs.css">',
+            '<script src="page/theme.js"></script></head><body>',
             f"<header><h1>{title}</h1><p>Version {escape(info['version'])} · "
-            '<a href="openapi.json">openapi.json</a> · <a href="./">dashboard</a></p>',
+            '<a href="openapi.json">openapi.json</a> · <a href="./">dashboard</a>&ensp;',
+            '<button type="button" id="theme">Theme: <b>auto</b></button></p>',
             f"<p>{_render_markdown(info['description'])}</p></header>",
             "<nav aria-label='Endpoints'><ul>",
             *(f'<li><a href="#{_make_element_id(path)}"><code>{escape(path)}</code></a></li>'

@@ -168,9 +168,7 @@ class Quorum(ResponseBody):
 class NetworkFault(ResponseBody):
     """A reason why `gossip-price status` would not call this node's network healthy."""
 
-    kind: Annotated[
-        FaultKind, Meta(description="See docs/run/status.md. Later releases may add some.")
-    ]
+    kind: Annotated[FaultKind, Meta(description="The kind of fault. Later releases may add some.")]
     member: Annotated[Address | None, Meta(description="The member that it concerns, if any.")]
     text: Annotated[str, Meta(description="A description for people, whose wording may change.")]
 

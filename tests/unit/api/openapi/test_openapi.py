@@ -347,18 +347,18 @@ class Page(HTMLParser):
             self.loads.append(values.get("src") or values["href"])
 
 
-async def test_the_docs_page_needs_no_internet_and_no_script(node: ApiNode) -> None:
+async def test_the_docs_page_needs_no_internet_and_no_inline_code(node: ApiNode) -> None:
     client = connect(make_app(make_docs_routes()))
     response = await client.get("/docs")
     assert response.headers["content-type"] == "text/html; charset=utf-8"
     page = Page()
     page.feed(response.text)
-    assert page.loads == ["docs.svg", "docs.css"]
+    assert page.loads == ["docs.svg", "docs.css", "page/theme.js"]
     assert (await client.get("/docs.svg")).headers["content-type"] == "image/svg+xml"
     led = await client.get("/docs/")
     assert (led.status_code, led.headers["location"]) == (308, "../docs")
     assert (await client.get("/docs.css")).headers["content-type"] == "text/css; charset=utf-8"
-    assert "script" not in page.tags
+    assert page.tags.count("script") == 1
     assert page.inline == []
     # Every internal link has a target.
     assert {link[1:] for link in page.links if link.startswith("#")} <= page.ids

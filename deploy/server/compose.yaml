@@ -10,7 +10,8 @@
 #   HTTP_ADDRESS     where it serves the node's API and dashboard
 #   PUSHER_ADDRESS   where it serves the pusher's status
 #
-# ./manage also writes a COMPOSE_PROJECT_NAME there, which replaces this name.
+# On a new server, ./manage writes a PUSHER_ADDRESS there, and a COMPOSE_PROJECT_NAME that replaces
+# this name.
 name: gossip-price-server
 
 x-service: &service

@@ -2,6 +2,9 @@
 
 #: The name in compose.yaml.
 DEFAULT_PROJECT=gossip-price-server
+#: Replaces the port 9100 in compose.yaml, where node exporter may answer in the pusher's place. This
+#: one is above the ports of Prometheus exporters, and below the ephemeral ones.
+NEW_PUSHER_ADDRESS=127.0.0.1:28180
 
 say() {
     echo "manage: $*" >&2
@@ -37,16 +40,23 @@ get_project() {
     docker compose config | sed -n 's/^name: "\?\([^"]*\).*/\1/p'
 }
 
+# is_set VARIABLE: whether the environment or .env gives it to Compose.
+is_set() {
+    [ -n "${!1:-}" ] || grep -Eqs "^\s*(export\s+)?$1\b" .env
+}
+
 # Give this clone its own containers and keys, unless it has a name or the default one has keys.
+# Only such a project gets another pusher address, because no cron line requests the default yet.
 name_new_project() {
     local project volumes
-    [ -z "${COMPOSE_PROJECT_NAME:-}" ] || return 0
-    ! grep -Eqs '^\s*(export\s+)?COMPOSE_PROJECT_NAME\b' .env || return 0
+    ! is_set COMPOSE_PROJECT_NAME || return 0
     project=$(get_project)
     [ "$project" = "$DEFAULT_PROJECT" ] || return 0
     # `volume inspect` would also fail while Docker is unreachable, and the keys would be abandoned.
     volumes=$(docker volume ls --quiet)
     ! grep -qx "${DEFAULT_PROJECT}_member" <<<"$volumes" || return 0
+    # The name comes last, because a repeated command skips this function once there is one.
+    is_set PUSHER_ADDRESS || append .env "" "PUSHER_ADDRESS=$NEW_PUSHER_ADDRESS"
     project=gossip-price-$(od -An -N4 -tx4 /dev/urandom | tr -d ' ')
     append .env "" "# Keep this line. It selects the containers and keys." "COMPOSE_PROJECT_NAME=$project"
     say "this clone is now the new project $project, with keys of its own"

@@ -96,7 +96,7 @@ def switch():
 
     with HTTPServer(("127.0.0.1", 0), Handler) as listener:
         threading.Thread(target=listener.serve_forever, daemon=True).start()
-        yield f"http://127.0.0.1:{listener.server_port}/ping", requests
+        yield f"http://127.0.0.1:{listener.server_port}", requests
         listener.shutdown()
 
 
@@ -128,22 +128,26 @@ def test_ten_commands_give_a_feed_with_the_networks_price(server):
     measured.report("One server", f"{commands} commands; {memory}")
 
 
-def test_cron_line_stops_pinging_while_the_node_or_the_wallet_needs_attention(server, switch):
+def test_outage_check_stops_pinging_while_the_node_or_the_wallet_needs_attention(server, switch):
     url, requests = switch
     edits = {
         "* * * * * ": "",
         "http://127.0.0.1:8080": server.node_url,
-        "http://127.0.0.1:9100": server.pusher_url,
-        "https://monitor.example/ping": url,
+        "http://127.0.0.1:28180": server.pusher_url,
+        "https://monitor.example": url,
+        "-lt 90": "-le 100",  # This host's disk may be nearly full.
+        "/var/lib/docker": run("docker", "info", "--format", "{{.DockerRootDir}}").strip(),
     }
-    line = manual.read_block(GUIDE, "Monitor the feed", edits=edits, language="text")
+    lines = manual.read_block(GUIDE, "Monitor the feed", edits=edits, language="text")
+    outage, warning = lines.splitlines()
 
-    def pings():
+    def pings(line=outage):
         requests.clear()
         server.attempt(line)
         return bool(requests)
 
     eventually("a healthy server pings", pings)
+    assert pings(warning)
     server.outside.fund(server.wallet, FUNDS // 10)
     server.compose.run("restart", "pusher")  # An idle pusher rarely reads its balance.
     eventually("the pusher is ready", lambda: get_status(f"{server.pusher_url}/readyz") == 200)
@@ -268,6 +272,7 @@ def test_new_clone_gets_its_own_project_and_loses_nothing_to_mistakes(outside, t
         new.use_project(new.run("docker compose config | sed -n 's/^name: //p'").strip())
         assert re.fullmatch("gossip-price-[0-9a-f]{8}", new.compose.name)
         assert new.compose.name != default
+        assert 'published: "28180"' in new.run("docker compose --profile pusher config")
         (archive,) = new.list_archives()
         assert f"saved {archive}" in output
         saved = read_archive(archive)

@@ -88,6 +88,7 @@ class Rpc:
 
     def __init__(self, provider: Provider) -> None:
         self._provider = provider
+        self._paused_s = 0.0
 
     def read_chain_id(self) -> int:
         """Return the chain's EIP-155 ID."""
@@ -169,16 +170,20 @@ class Rpc:
         is_behind: Callable[[T], bool] = lambda result: result in (None, b""),
     ) -> T:
         """Read a value, repeating the request while the response may be a lagging backend's."""
-        deadline = time.monotonic() + _REPEAT_S
+        deadline = self._read_active_s() + _REPEAT_S
         for _ in range(READ_ATTEMPTS - 1):
             try:
                 result = self._request_paced(method, parse, *params)
-                if not is_behind(result) or time.monotonic() > deadline:
+                if not is_behind(result) or self._read_active_s() > deadline:
                     return result
             except ResponseError as error:
-                if error.cause in NOT_REPEATED or time.monotonic() > deadline:
+                if error.cause in NOT_REPEATED or self._read_active_s() > deadline:
                     raise
         return self._request_paced(method, parse, *params)
+
+    def _read_active_s(self) -> float:
+        """Return a monotonic time that stands still during the pauses for a rate limit."""
+        return time.monotonic() - self._paused_s
 
     def _request_paced[T](self, method: str, parse: Callable[[Any], T], *params: object) -> T:
         """Wait for a short rate limit. A caller that started again would meet it at every try."""
@@ -188,7 +193,9 @@ class Rpc:
             except RpcError as error:
                 if error.cause is not Cause.RATE_LIMITED or error.retry_after_s > max(_PAUSES_S):
                     raise
-                time.sleep(max(pause_s, error.retry_after_s))
+                delay_s = max(pause_s, error.retry_after_s)
+                time.sleep(delay_s)
+                self._paused_s += delay_s
         return self._request_once(method, parse, *params)
 
     def _request_once[T](self, method: str, parse: Callable[[Any], T], *params: object) -> T:

@@ -58,6 +58,15 @@ def test_attempts_are_bounded(monkeypatch, response: object, takes_s: int, attem
     assert provider.make_request.call_count == attempts
 
 
+@pytest.mark.parametrize("lagging", [LAGGING, {"result": "0x"}])
+def test_rate_limit_leaves_the_repetitions_for_a_lagging_backend(monkeypatch, lagging) -> None:
+    pauses = []
+    monkeypatch.setattr(rpc, "time", Mock(monotonic=lambda: sum(pauses), sleep=pauses.append))
+    refused = RpcError(Cause.RATE_LIMITED, "status 429")
+    provider = respond(refused, refused, refused, lagging, {"result": "0x07"})
+    assert Rpc(provider).call("", b"", 9) == b"\7"
+
+
 def test_transaction_is_sent_once() -> None:
     with pytest.raises(RpcError, match="header not found"):
         Rpc(respond(LAGGING, {"result": "0x07"})).send(b"")

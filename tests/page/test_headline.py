@@ -11,7 +11,7 @@ from gossip_price.proofs.handover import Handover, compute_handover_digest
 from page.checks import MARKUP, expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_history import make_problem
-from support.api.fake_node import INTERVAL_S, FakeNode, Json
+from support.api.fake_node import INTERVAL_S, SETTLE_S, FakeNode, Json, format_ms
 from support.api.response_json import make_epochs
 from support.protocol.networks import SampleNetwork
 
@@ -220,6 +220,29 @@ async def test_tells_a_wrong_clock_from_an_old_price(node: FakeNode, open_page: 
     await expect_price(page, price, "Too old")
     await expect_text(page, "#notices", "Price is stale.")
     await expect(page.get_by_title("Stale price")).to_have_count(1)
+
+
+@pytest.mark.parametrize("node", [{"pairs": 3}], indirect=True)
+async def test_every_pair_is_overdue_by_the_nodes_limit(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    price = node.proven[0]
+    # The rounds go on for the other pairs.
+    for later in range(3):
+        record = node.begin_round(node.round_index + later)
+        record["reports"].append(node.rounds[-1]["reports"][0] | {"price": None})
+        record["state"] = "proven"
+    node.history.quotes["SOL-USD"] = {"time": format_ms(node.now_ms() + 3_600_000)}
+    page = await open_page(node.url)
+    await expect_price(page, price)
+    await expect_text(page, "[data-pair='BTC-USD']", "104,211")
+    await expect(page.locator("#pairs .stale")).to_have_count(0)
+
+    # Clients still accept the proven price, which is 19 s old. The settled ones are 49 s old.
+    node.overdue_age_s = SETTLE_S + INTERVAL_S
+    node.emit("gap", {})
+    await expect_price(page, price, "Overdue: the signatures are valid")
+    await expect(page.locator("#pairs tr:has(.stale) th")).to_have_text(["ETH-USD", "BTC-USD"])
 
 
 @pytest.mark.parametrize("is_trusted", [False, True], ids=["node's list", "trusted hash"])

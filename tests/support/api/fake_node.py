@@ -111,6 +111,8 @@ class FakeNode:
         self.versions = [advertise_protocol("0.1.0")] * members
         #: The age in seconds of each pair's last price, if the pair has stopped.
         self.stopped: dict[str, int] = {}
+        #: Longer than a real node's, because no price arrives while a slow test runs.
+        self.overdue_age_s = 3600
         self.problems: dict[str, str] = {}
         self.database = True
         self.older_problem: str | None = None
@@ -413,6 +415,7 @@ class FakeNode:
             "interval": INTERVAL_S,
             "minimumSigners": needed,
             "settle": SETTLE_S,
+            "overdueAge": self.overdue_age_s,
             "skew": self.document.skew,
             "maxDeviation": self.document.max_deviation,
             "jumpRatio": 0.1,

@@ -15,6 +15,7 @@ import {
   addPrices,
   applyEvent,
   findQuotable,
+  getNow,
   makeLatest,
   makeState,
   setClock,
@@ -144,6 +145,7 @@ const loadLatest = () => refreshLatest(state);
 
 async function refreshQuotes() {
   const askedMs = performance.now();
+  const timeMs = getNow(state);
   try {
     const { pairs } = await fetchJson("pairs");
     if (askedMs < quotesAskedMs) return; // a later request finished first
@@ -153,6 +155,8 @@ async function refreshQuotes() {
   } catch (error) {
     if (error instanceof ApiProblem) state.quotesProblem = error.message;
     throw error;
+  } finally {
+    if (askedMs >= quotesAskedMs) state.quotesTimeMs = timeMs;
   }
 }
 

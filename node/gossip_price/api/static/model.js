@@ -16,6 +16,7 @@ export function makeState(view) {
     network: null,
     pair: null, // the selected pair, which differs from the view's if that is unknown
     quotes: null, // pair → its entry in the latest /pairs response
+    quotesTimeMs: null, // the node's time when the latest finished /pairs request was sent
     quotesProblem: null, // why the latest /pairs request failed
     history: null, // the chart's data; see candles.js
     rounds: [], // newest first; rounds and prices are of the chosen pair
@@ -204,12 +205,21 @@ export function findJump({ network }, price, before) {
   return Math.abs(ratio) > (network?.jumpRatio ?? Infinity) ? ratio : null;
 }
 
-/** Whether a pair's price from `timeMs` is stale. A price without a verdict may be a settled one. */
+/** Whether a pair's newest proven price is overdue. The node's limit includes the time to settle. */
+export function isProvenOverdue(state, { report }) {
+  const { overdueAge, settle } = state.network;
+  return getNow(state) / 1000 - report.round > overdueAge - settle;
+}
+
+/**
+ * Whether a pair's price from `timeMs` is stale.
+ *
+ * The list of pairs is judged by the time of its request, because newer prices may have settled since.
+ */
 export function isPriceStale(state, pair, timeMs) {
-  const { latest, network } = state;
+  const { latest, network, quotesTimeMs } = state;
   if (pair === state.pair && ["old", "late"].includes(latest.verdict?.kind)) return true;
-  if (pair === state.pair && latest.verdict?.kind === "current") return false;
-  return timeMs !== null && getNow(state) - timeMs > 2000 * network.interval + 4000 * network.settle;
+  return timeMs !== null && quotesTimeMs - timeMs > 1000 * network.overdueAge;
 }
 
 /** Return the selected pair's proven and settled prices as {price, time}, newest first. */

@@ -195,6 +195,10 @@ class Network(ResponseBody):
     interval: Annotated[int, Meta(ge=1, description="Seconds between rounds.")]
     minimum_signers: Annotated[int, Meta(ge=1)]
     settle: Annotated[int, Meta(ge=1, description="Seconds to wait for more signatures.")]
+    overdue_age: Annotated[
+        int,
+        Meta(ge=1, description="Age in seconds above which the latest settled price is overdue."),
+    ]
     skew: Annotated[int, Meta(ge=1, description="Permitted clock skew in seconds.")]
     max_deviation: Annotated[
         int,

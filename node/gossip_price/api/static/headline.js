@@ -15,6 +15,7 @@ const VERDICTS = {
   undecided: { icon: "unknown", good: "null" },
   clock: { icon: "unknown", good: "null" },
   late: { icon: "unknown", good: "null" },
+  outdated: { icon: "unknown", good: "null" },
   old: { icon: "no", good: "null" },
   retired: { icon: "no", good: "null" },
   refused: { icon: "no", good: "false" },
@@ -96,7 +97,7 @@ function drawSigner(member, observation) {
 }
 
 function describeNext({ network, connection }, now) {
-  if (connection.status !== "live") return "";
+  if (connection !== "live") return "";
   const intervalMs = 1000 * network.interval;
   return `Next round in ${formatDuration(1000 * Math.ceil((intervalMs - (now % intervalMs)) / 1000))}`;
 }
@@ -119,9 +120,9 @@ function drawVerdict(verdict) {
 
 export function drawNetworkInfo({ connection, network, clock }) {
   const link = find("link");
-  link.dataset.status = connection.status;
+  link.dataset.status = connection;
   const text = { connecting: "Connecting…", live: "Live", lost: "Disconnected" };
-  setText(link.querySelector("span"), text[connection.status]);
+  setText(link.querySelector("span"), text[connection]);
   if (network === null || clock === null) return;
   const members = formatPlural(network.members.length, "member");
   const signatures = formatPlural(network.quorum.needed, "signature");

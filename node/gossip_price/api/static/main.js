@@ -23,6 +23,7 @@ import {
 } from "./model.js";
 import { drawNotices } from "./notices.js";
 import { drawRounds } from "./now.js";
+import { drawOutdated } from "./outdated.js";
 import { drawPairs, setUpPairs } from "./pairs.js";
 import {
   clearVerdicts,
@@ -94,12 +95,13 @@ function draw() {
   drawMembers(state);
   drawPrices(state, shownCount);
   drawNotices(state);
+  drawOutdated(state);
   drawEvidence(state);
   find("older").hidden = state.prices.length <= shownCount && state.next === null;
 }
 
 function setConnection(status) {
-  if (state.connection.status !== status) state.connection = { status, sinceMs: performance.now() };
+  state.connection = status;
   state.redraw();
 }
 
@@ -109,8 +111,9 @@ async function attempt(key, request) {
     await request();
     if (isSubscribed) setConnection("live");
   } catch (error) {
-    if (!(error instanceof ApiProblem)) setConnection("lost");
-    else if (error.isTemporary) schedule(key, request, 1000 * error.retryAfterS);
+    const isResponse = error instanceof ApiProblem;
+    if (!isResponse || state.isUnreachable) setConnection("lost");
+    if (isResponse && error.isTemporary) schedule(key, request, 1000 * error.retryAfterS);
   } finally {
     state.redraw();
   }
@@ -129,7 +132,15 @@ function schedule(key, request, waitMs = COALESCE_MS) {
 }
 
 async function refreshNetwork() {
-  const network = await fetchJson("network");
+  let network;
+  try {
+    network = await fetchJson("network");
+  } catch (error) {
+    // A proxy answers with a server error in place of a node that has stopped.
+    state.isUnreachable = !(error instanceof ApiProblem) || error.status >= 500;
+    throw error;
+  }
+  state.isUnreachable = false;
   setClock(state, network.now);
   const isNewEpoch = state.network !== null && state.network.epoch.hash !== network.epoch.hash;
   state.network = network;
@@ -241,6 +252,11 @@ function refreshAll() {
   attempt("latest", loadLatest);
   attempt("epochs", loadEpochs);
   attempt("network", refreshNetwork);
+  refreshPanels();
+}
+
+/** Reload the panels that only events keep up to date. */
+function refreshPanels() {
   attempt("rounds", refreshRounds);
   attempt("sources", refreshSources);
   attempt("prices", refreshPrices);
@@ -273,6 +289,7 @@ function onOpen() {
 function onDisconnect() {
   isSubscribed = false;
   setConnection("lost");
+  attempt("network", refreshNetwork);
 }
 
 function onEvent(name, data) {
@@ -313,6 +330,7 @@ setInterval(() => {
   // Handovers have no event, and the price must also advance if the event stream is refused.
   attempt("epochs", loadEpochs);
   attempt("latest", loadLatest);
+  if (!isSubscribed) refreshPanels();
 }, POLL_MS);
 setInterval(() => {
   if (!document.hidden) state.redraw();

@@ -28,7 +28,8 @@ export function makeState(view) {
     sources: null, // this node's latest source results for the pair
     next: null, // pagination cursor for older prices
     unproven: 0, // number of invalid database rows that the node omitted from the latest page
-    connection: { status: "connecting", sinceMs: null },
+    connection: "connecting", // then "live" or "lost"
+    isUnreachable: false, // whether the node did not answer the latest /network request
     clock: null, // the node's latest timestamp, and the local monotonic time at which it arrived
     verdicts: new Map(), // price id → verification result, with the `json` that was verified
   };
@@ -59,6 +60,9 @@ export function getNow(state) {
   if (state.clock === null) return Date.now();
   return state.clock.wallMs + (performance.now() - state.clock.atMs);
 }
+
+/** Whether the page gets no updates. Without the event stream alone, it still polls the node. */
+export const isOutdated = ({ connection, isUnreachable }) => connection === "lost" && isUnreachable;
 
 /** Merge a /rounds response into the state. Late responses for another pair are ignored. */
 export function setRounds(state, response) {

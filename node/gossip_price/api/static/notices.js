@@ -103,12 +103,7 @@ function findNotices(state, nowMs) {
   const add = (kind, key, title, text, updatesOften = false) =>
     notices.push({ kind, key, title, text, updatesOften });
   const { network, connection } = state;
-  if (connection.status === "lost") {
-    const asOf = state.clock
-      ? ` Showing data from ${formatTime(state.clock.wallMs)} UTC.`
-      : "";
-    add("bad", "connection", "Connection to this node lost.", `Reconnecting.${asOf}`);
-  }
+  if (connection === "lost") add("bad", "connection", "Connection to this node lost.", "Reconnecting.");
   if (network === null) return notices;
   if (network.role === "bootstrap") {
     add(
@@ -171,7 +166,7 @@ function findNotices(state, nowMs) {
     );
   }
   const newest = findQuotable(state, state.pair);
-  const isLive = connection.status === "live" && state.latest.hasLoaded;
+  const isLive = connection === "live" && state.latest.hasLoaded;
   const isStale = newest && isLive && isPriceStale(state, state.pair, Date.parse(newest.time));
   if (isStale && !hasFault(network, "price", state.pair)) {
     add(

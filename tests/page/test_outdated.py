@@ -1,0 +1,73 @@
+"""Tests that the page does not look current when it cannot reach its node or load its scripts."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import expect
+
+from page.checks import expect_text
+from page.chromium import OpenPage
+from support.api.fake_bootstrap import FakeBootstrap
+from support.api.fake_node import FakeNode
+
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
+
+PHONE = {"width": 360, "height": 740}
+
+
+async def test_every_panel_is_out_of_date_while_the_node_is_down(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("net::ERR_")
+    node.add_source_result("kraken", "2935.1", ratio=0.0)
+    page = await open_page(node.url, viewport=PHONE)
+    await expect_text(page, "#newest-verdict", "Verified")
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    await expect(page.locator("#sources")).to_be_visible()
+    address = node.address
+    await node.stop()
+    await expect_text(page, "#newest-verdict", "Out of date: the signatures are valid")
+    await expect(page.locator("[data-good=true]:visible")).to_have_count(0)
+    await expect(page).to_have_title("ETH-USD · gossip-price")
+    for claim in ("4 of 4 alive", "No connectivity problems"):
+        await expect(page.get_by_text(claim)).to_be_hidden()
+    labels = page.get_by_text("Out of date: last update at 17:2").filter(visible=True)
+    await expect(labels).to_have_count(await page.locator("main .card:visible").count())
+    await page.locator("[data-verify]").last.scroll_into_view_if_needed()
+    await expect(labels.last).to_be_in_viewport()
+
+    await node.start(address)
+    await page.evaluate("dispatchEvent(new Event('online'))")
+    await expect_text(page, "#newest-verdict", "Verified")
+    await expect(labels).to_have_count(0)
+    await expect(page.get_by_text("4 of 4 alive")).to_be_visible()
+
+
+async def test_polls_every_panel_if_only_the_event_stream_is_refused(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("503")
+    page = await open_page("about:blank")
+    await page.clock.install()
+    await page.route("**/events?*", lambda route: route.fulfill(status=503))
+    await page.goto(node.url)
+    await expect_text(page, "#link", "Disconnected")
+    await expect_text(page, "#pairs", "ETH-USD2,9")
+    await page.clock.fast_forward(10_000)
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    await expect_text(page, "#newest-verdict", "Verified")
+    await expect(page.locator(".outdated-label:visible")).to_have_count(0)
+
+
+async def test_proxy_that_answers_for_a_stopped_node_is_no_connection(
+    bootstrap: FakeBootstrap, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("502")
+    page = await open_page("about:blank")
+    await page.clock.install()
+    await page.goto(bootstrap.url)
+    await expect_text(page, "#link", "Live")
+    await page.route("**/api/**", lambda route: route.fulfill(status=502, body="Bad Gateway"))
+    await page.clock.fast_forward(10_000)
+    await expect_text(page, "#link", "Disconnected")
+    await expect(page.get_by_text("Out of date").filter(visible=True)).to_have_count(1)

@@ -309,13 +309,14 @@ class FakeNode:
         async def prices(request: Request) -> Response:
             pair = request.query_params.get("pair")
             limit = int(request.query_params["limit"])
-            first = int(request.query_params.get("cursor", "0"))
-            if first and self.older_problem is not None:
+            before = request.query_params.get("cursor")
+            if before and self.older_problem is not None:
                 return make_problem(503, self.older_problem)
             known = [one for one in self.prices if pair in (None, one["pair"])]
-            after = first + limit
-            cursor = str(after) if after < len(known) else None
-            body: Json = {"prices": known[first:after], "next": cursor}
+            if before:
+                known = [one for one in known if one["report"]["round"] < int(before)]
+            cursor = str(known[limit - 1]["report"]["round"]) if limit < len(known) else None
+            body: Json = {"prices": known[:limit], "next": cursor}
             if self.unproven:
                 body["unproven"] = self.unproven
             return JSONResponse(body)

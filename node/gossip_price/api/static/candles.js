@@ -43,7 +43,7 @@ export function syncHistory(state) {
   }
   const { history } = state;
   const nowMs = performance.now();
-  const isBehind = (state.prices[0]?.report.round ?? history.newestRound) !== history.newestRound;
+  const isBehind = (state.settled[0]?.report.round ?? history.newestRound) !== history.newestRound;
   const isDue = nowMs >= history.dueMs || (isBehind && nowMs >= history.freshUntilMs);
   if (isDue && history.request === null) load(state, history);
 }
@@ -55,7 +55,7 @@ async function load(state, history) {
   const from = new Date(1000 * fromS).toISOString().replace(".000", "");
   const query = new URLSearchParams({ pair, resolution: range.resolution, from });
   history.request = new AbortController();
-  const newestRound = state.prices[0]?.report.round ?? 0;
+  const newestRound = state.settled[0]?.report.round ?? 0;
   history.newestRound = newestRound;
   let waitMs;
   try {

@@ -193,7 +193,9 @@ async function refreshPrices() {
   const { pair } = state;
   if (pair === null) return;
   const response = await fetchJson(makePairPath("prices", INITIAL_ROWS));
-  if (pair !== state.pair || addNewest(state, response)) return;
+  if (pair !== state.pair) return;
+  Object.assign(state, { settled: response.prices, unproven: response.unproven ?? 0 });
+  if (addNewest(state, response)) return;
   // Prices may be missing between this page and the known ones, so start the list again.
   state.prices = [];
   shownCount = INITIAL_ROWS;
@@ -222,6 +224,13 @@ async function loadOlderPrices() {
   shownCount = Math.max(shownCount, Math.min(wanted, state.prices.length));
 }
 
+function resumePrices() {
+  state.isPaused = false;
+  clearVerdicts(state);
+  find("verify-all").focus(); // the button that has the focus disappears
+  attempt("prices", refreshPrices);
+}
+
 function changeView(change) {
   writeView(change);
   applyView();
@@ -239,7 +248,8 @@ function selectPair() {
   const requested = state.view.pair.toUpperCase();
   const pair = pairs.find((one) => one.toUpperCase() === requested) ?? pairs[0] ?? null;
   if (pair === state.pair) return;
-  Object.assign(state, { pair, rounds: [], prices: [], sources: null, next: null, unproven: 0 });
+  Object.assign(state, { pair, rounds: [], settled: [], prices: [], sources: null, next: null, unproven: 0 });
+  state.isPaused = false;
   state.latest = makeLatest();
   shownCount = INITIAL_ROWS;
   setText(find("older-problem"), "");
@@ -338,6 +348,7 @@ setInterval(() => {
 
 find("older").addEventListener("click", () => attempt("older", loadOlderPrices));
 find("verify-all").addEventListener("click", () => verifyAll(state, shownCount));
+find("resume").addEventListener("click", resumePrices);
 find("trusted").addEventListener("input", () => onTrustedHashInput(state));
 onTrustedHashInput(state); // the browser may have restored the field's value
 addEventListener("popstate", applyView);

@@ -24,7 +24,9 @@ export function makeState(view) {
     signed: new Map(), // pair → its newest price whose signatures this browser has verified
     epochs: [], // the latest /epochs response
     epochsProblem: null, // why that list may be incomplete
-    prices: [], // settled prices
+    settled: [], // the newest settled prices
+    prices: [], // the table's settled prices, which are older while it is paused
+    isPaused: false, // whether the table takes no newer prices, because it shows results
     sources: null, // this node's latest source results for the pair
     next: null, // pagination cursor for older prices
     unproven: 0, // number of invalid database rows that the node omitted from the latest page
@@ -32,6 +34,7 @@ export function makeState(view) {
     isUnreachable: false, // whether the node did not answer the latest /network request
     clock: null, // the node's latest timestamp, and the local monotonic time at which it arrived
     verdicts: new Map(), // price id → verification result, with the `json` that was verified
+    hasSummary: false, // whether the user has asked to verify all rows
   };
 }
 
@@ -115,15 +118,18 @@ export function analyzeRound({ network }, round) {
   return analyzeObservations(round.observed, network?.maxDeviation ?? 10_000, agreed);
 }
 
-/** Merge a page of the latest prices. Returns false, without merging, if it may leave a gap. */
-export function addNewest(state, { prices, next, unproven }) {
+/** Merge a page of the latest prices into the table. Returns false, without merging, if it may leave a gap. */
+export function addNewest(state, { prices, next }) {
   const known = new Set(state.prices.map((price) => price.id));
+  if (state.isPaused) {
+    addPrices(state, prices.filter((price) => known.has(price.id)));
+    return true;
+  }
   // A page can be empty because the node limits how far it searches.
   if (known.size > 0 && prices.length === 0) return true;
   if (known.size > 0 && !prices.some((price) => known.has(price.id))) return false;
   const oldest = state.prices.at(-1)?.report.round ?? Infinity;
   if (prices.length === 0 || prices.at(-1).report.round <= oldest) state.next = next;
-  state.unproven = unproven ?? 0;
   addPrices(state, prices);
   return true;
 }
@@ -227,11 +233,11 @@ export function isPriceStale(state, pair, timeMs) {
 }
 
 /** Return the selected pair's proven and settled prices as {price, time}, newest first. */
-export function listRecentPrices({ rounds, prices }) {
+export function listRecentPrices({ rounds, settled }) {
   const unsettled = rounds
-    .filter(({ round, state }) => state === "proven" && round > (prices[0]?.report.round ?? 0))
+    .filter(({ round, state }) => state === "proven" && round > (settled[0]?.report.round ?? 0))
     .map((round) => ({ price: findLeadingReport(round)?.price, time: round.time }));
-  return [...unsettled.filter(({ price }) => price), ...prices.slice(0, ROUNDS_KEPT)];
+  return [...unsettled.filter(({ price }) => price), ...settled];
 }
 
 /** Whether a member has stopped sending heartbeats or has never been seen by this node. */

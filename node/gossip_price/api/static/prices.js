@@ -1,9 +1,11 @@
 // The table of settled prices, which the user can verify as history: age does not matter here.
+//
+// Verifying pauses the table, so that new prices neither join checked rows nor push a proof away.
 
 import { drawBand } from "./band.js";
 import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
-import { formatPrice, shorten } from "./format.js";
+import { formatPlural, formatPrice, shorten } from "./format.js";
 import { findJump, getVerdict } from "./model.js";
 import { findMember } from "./names.js";
 import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
@@ -43,8 +45,7 @@ export function onTrustedHashInput(state) {
 }
 
 export function clearVerdicts(state) {
-  state.verdicts.clear();
-  summarize("", null);
+  Object.assign(state, { verdicts: new Map(), hasSummary: false });
   state.redraw();
 }
 
@@ -70,6 +71,9 @@ export function drawPrices(state, count) {
     if (body.children[at] !== row) body.insertBefore(row, body.children[at] ?? null);
   });
   while (body.children.length > wanted.length) body.lastElementChild.remove();
+  find("verify-all").disabled = state.prices.length === 0;
+  find("resume").hidden = !state.isPaused;
+  drawSummary(state, count);
 }
 
 function drawProofIfChanged(before, verdict, network) {
@@ -117,6 +121,7 @@ function drawCells(price, jump, band) {
 /** Verify a price and toggle the row that shows the details. */
 function verifyOne(state, id) {
   const open = state.verdicts.get(id)?.open === true;
+  state.isPaused = true;
   return verify(state, id, () => !open);
 }
 
@@ -132,9 +137,10 @@ export function verifyChanged(state, count) {
 }
 
 async function verify(state, id, isOpen) {
+  const { verdicts } = state; // a result is discarded with these if they are cleared meanwhile
   const verdict = await checkDisplayedPrice(state, id);
   if (verdict === null) return;
-  state.verdicts.set(id, { ...verdict, open: isOpen(verdict) });
+  verdicts.set(id, { ...verdict, open: isOpen(verdict) });
   state.redraw();
 }
 
@@ -170,33 +176,20 @@ async function checkPrice(state, price) {
 
 /** Verify all displayed prices in small batches, so that the page stays responsive. */
 export async function verifyAll(state, count) {
+  clearVerdicts(state);
+  const { verdicts } = state;
   const shown = state.prices.slice(0, count);
-  const text = find("trusted").value;
-  const startMs = performance.now();
-  const verdicts = [];
+  if (shown.length === 0) return;
+  Object.assign(state, { isPaused: true, hasSummary: true });
   for (const [at, price] of shown.entries()) {
     const verdict = await checkDisplayedPrice(state, price.id);
-    if (verdict === null) {
-      summarize("", null); // the price was removed, for example by selecting another pair
-      return;
-    }
-    // Stop if the trusted hash changed, or the summary would mix results for different hashes.
-    if (find("trusted").value !== text) return;
-    if (verdict.reason === NOT_CHECKED) {
-      summarize(`Verification could not run: ${verdict.detail}.`, null);
-      return;
-    }
-    state.verdicts.set(price.id, { ...verdict, open: !verdict.proven });
-    verdicts.push(verdict);
-    if (at % 4 === 3) {
-      state.redraw();
-      summarize(`Checked ${at + 1} of ${shown.length}…`, null);
-      await new Promise((resolve) => setTimeout(resolve));
-    }
+    // The results are cleared if the pair or the trusted hash changes, or the table resumes.
+    if (verdict === null || verdicts !== state.verdicts) return;
+    verdicts.set(price.id, { ...verdict, open: !verdict.proven && verdict.reason !== NOT_CHECKED });
+    state.redraw();
+    if (verdict.reason === NOT_CHECKED) return;
+    if (at % 4 === 3) await new Promise((resolve) => setTimeout(resolve));
   }
-  if (shown.length === 0) summarize("No prices to verify yet.", null);
-  else summarize(...proof.describeTotals(verdicts, performance.now() - startMs));
-  state.redraw();
 }
 
 /** Show the result on the row's button, which is updated in place so that it keeps focus. */
@@ -209,10 +202,20 @@ function updateButton(row, verdict) {
   button.replaceChildren(...(icon ? [makeIcon(icon)] : []), label);
 }
 
-function summarize(text, good) {
-  const summary = find("verify-summary");
-  summary.dataset.good = String(good);
-  setText(summary, text);
+function drawSummary(state, count) {
+  const shown = state.prices.slice(0, count);
+  const [text, good] = state.hasSummary && shown.length > 0 ? describeRows(state, shown) : ["", null];
+  find("verify-summary").dataset.good = String(good);
+  setText(find("verify-summary"), text);
+}
+
+/** Return [text, isGood] for the results of the `shown` prices. */
+function describeRows(state, shown) {
+  const verdicts = shown.map((price) => getVerdict(state, price)).filter(Boolean);
+  const skipped = verdicts.find(({ reason }) => reason === NOT_CHECKED);
+  if (skipped) return [`Verification could not run: ${skipped.detail}.`, null];
+  if (verdicts.length < shown.length) return [`Checked ${verdicts.length} of ${formatPlural(shown.length, "price")}.`, null];
+  return proof.describeTotals(verdicts);
 }
 
 function drawProof(verdict, names) {

@@ -62,7 +62,7 @@ function drawBandEvidence({ band, json }) {
 }
 
 /** Return [text, isGood] to summarise `verdicts`. `isGood` is null if the worst is undecided. */
-export function describeTotals(verdicts, elapsedMs) {
+export function describeTotals(verdicts) {
   const total = verdicts.length;
   const undecided = verdicts.filter((one) => one.isUndecided).length;
   const unproven = verdicts.filter((one) => !one.proven).length - undecided;
@@ -79,6 +79,5 @@ export function describeTotals(verdicts, elapsedMs) {
     ? `against epoch hash ${hashes.map(shorten).join(", ")}, supplied by this node`
     : "against your trusted hash";
   const signatures = verdicts.flatMap((one) => one.signers).length;
-  const elapsedS = (elapsedMs / 1000).toFixed(1);
-  return [`All ${total} prices are proven ${trust} (${signatures} signatures checked in ${elapsedS} s).`, true];
+  return [`All ${total} prices are proven ${trust} (${signatures} signatures checked).`, true];
 }

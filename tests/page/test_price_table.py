@@ -1,0 +1,61 @@
+"""Tests the table of settled prices while new ones arrive, and the trusted hash across page loads."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.async_api import Page, expect
+
+from page.checks import expect_text
+from page.chromium import OpenPage
+from support.api.fake_node import INTERVAL_S, FakeNode
+
+pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
+
+ROUNDS = "#prices td.when"
+
+
+async def settle_more(node: FakeNode, page: Page, count: int) -> None:
+    """Add settled prices, and wait until the chart shows that the page has received them."""
+    for later in range(count):
+        node.add_price(node.round_index + later)
+    node.advance(count * INTERVAL_S)
+    async with page.expect_request(lambda one: "/candles" in one.url):
+        node.emit("gap", {})
+
+
+async def test_open_proof_stays_until_the_table_is_resumed(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page(node.url)
+    await expect_text(page, "#chart-summary", "Last")
+    await page.locator("[data-verify]").nth(11).click()
+    await expect_text(page, ".proof", "Proven")
+    before = await page.locator(ROUNDS).all_text_contents()
+    await settle_more(node, page, 13)
+    assert await page.locator(ROUNDS).all_text_contents() == before
+    await expect(page.locator(".proof")).to_be_in_viewport()
+
+    await page.get_by_role("button", name="Resume updates").click()
+    await expect(page.locator(ROUNDS).first).to_have_text("17:23:00")
+    await expect(page.locator(".proof")).to_have_count(0)
+    await expect(page.locator("#verify-all")).to_be_focused()
+
+
+async def test_summary_describes_only_the_rows_below_it(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page(node.url)
+    await expect_text(page, "#chart-summary", "Last")
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    await page.locator("#verify-all").click()
+    await expect_text(page, "#verify-summary", "All 12 prices are proven")
+    await settle_more(node, page, 1)
+    assert await page.locator("[data-verify]").all_text_contents() == ["Proven"] * 12
+
+    node.prices[1]["price"] += "1"
+    node.emit("gap", {})
+    await expect_text(page, "#verify-summary", "1 of 12 prices is NOT PROVEN")
+    await page.get_by_role("button", name="Show older prices").click()
+    await expect(page.locator("#verify-summary")).to_have_text("Checked 12 of 36 prices.")
+    await page.get_by_role("button", name="Resume updates").click()
+    await expect(page.locator("#verify-summary")).to_be_empty()

@@ -59,3 +59,16 @@ async def test_summary_describes_only_the_rows_below_it(
     await expect(page.locator("#verify-summary")).to_have_text("Checked 12 of 36 prices.")
     await page.get_by_role("button", name="Resume updates").click()
     await expect(page.locator("#verify-summary")).to_be_empty()
+
+
+async def test_trusted_hash_lasts_for_the_tab(node: FakeNode, open_page: OpenPage) -> None:
+    page = await open_page(node.url)
+    await page.locator("#trusted").fill("0x" + "ab" * 32)
+    await page.reload()
+    await expect_text(page, "#newest-verdict", "Refused (epoch_untrusted)")
+    await page.goto("about:blank")
+    await page.go_back()
+    await expect_text(page, "#newest-verdict", "Refused (epoch_untrusted)")
+    await page.locator("#trusted").clear()
+    await page.reload()
+    await expect_text(page, "#newest-verdict", "Verified")

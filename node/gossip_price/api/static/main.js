@@ -35,7 +35,7 @@ import {
 } from "./prices.js";
 import { drawFeed, refreshFeed } from "./pyth.js";
 import { drawSources } from "./sources.js";
-import { refreshEpochs } from "./trust.js";
+import { refreshEpochs, restoreTrusted, saveTrusted } from "./trust.js";
 import { readView, writeView } from "./view.js";
 
 const ROUNDS = 12;
@@ -349,8 +349,14 @@ setInterval(() => {
 find("older").addEventListener("click", () => attempt("older", loadOlderPrices));
 find("verify-all").addEventListener("click", () => verifyAll(state, shownCount));
 find("resume").addEventListener("click", resumePrices);
-find("trusted").addEventListener("input", () => onTrustedHashInput(state));
-onTrustedHashInput(state); // the browser may have restored the field's value
+find("trusted").addEventListener("input", () => {
+  saveTrusted();
+  onTrustedHashInput(state);
+});
+restoreTrusted();
+onTrustedHashInput(state);
+// Back can revive a page whose field the browser has reset, or whose hash has changed since.
+addEventListener("pageshow", () => restoreTrusted() && onTrustedHashInput(state));
 addEventListener("popstate", applyView);
 // Move the focus without navigating, which would replace a pair named in the URL's fragment.
 find("skip").addEventListener("click", (event) => {

@@ -4,6 +4,8 @@ import { fetchJson } from "./connection.js";
 import { find } from "./dom.js";
 
 const HASH = /^0x[0-9a-f]{64}$/;
+/** A proxy may serve several networks under one origin. */
+const STORAGE_KEY = `trusted ${location.pathname}`;
 const PARTIAL = "the oldest epochs are in the node’s database, which is unavailable";
 /** Why verification cannot run. */
 export const OBSTACLES = {
@@ -21,6 +23,27 @@ export const OBSTACLES = {
 export function readTrusted() {
   const hashes = find("trusted").value.toLowerCase().split(/[\s,]+/).filter(Boolean);
   return hashes.every((one) => HASH.test(one)) ? hashes : null;
+}
+
+/** Keep the field's text for this tab. Without it, a reload would accept a price that it refused. */
+export function saveTrusted() {
+  try {
+    sessionStorage.setItem(STORAGE_KEY, find("trusted").value);
+  } catch {
+    // Storage is unavailable, so the hash lasts only until the page is reloaded.
+  }
+}
+
+/** Fill the field with the text that this tab has saved. Returns whether that changed it. */
+export function restoreTrusted() {
+  const field = find("trusted");
+  const before = field.value;
+  try {
+    field.value = sessionStorage.getItem(STORAGE_KEY) ?? before;
+  } catch {
+    // Storage is unavailable.
+  }
+  return field.value !== before;
 }
 
 export const hasEpoch = ({ epochs }, hash) => epochs.some((one) => one.hash === hash);

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.async_api import Page, expect
 
-from page.checks import expect_text
+from page.checks import expect_no_overflow, expect_text
 from page.chromium import OpenPage
 from support.api.fake_node import INTERVAL_S, FakeNode
 
@@ -59,6 +59,51 @@ async def test_summary_describes_only_the_rows_below_it(
     await expect(page.locator("#verify-summary")).to_have_text("Checked 12 of 36 prices.")
     await page.get_by_role("button", name="Resume updates").click()
     await expect(page.locator("#verify-summary")).to_be_empty()
+
+
+async def test_one_row_stands_for_each_period_without_a_price(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("404")
+    complete = node.prices
+    node.prices = [complete[0], complete[2], *complete[20:]]
+    page = await open_page(node.url)
+    gaps = page.locator(".gap-row")
+    await expect(gaps).to_have_text(
+        [
+            "17:19:00This node has no price from this round until 17:19:15.",
+            "17:14:30This node has no price from this round until 17:18:45.",
+        ]
+    )
+    await expect_no_overflow(page)
+    await gaps.last.get_by_role("link").click()
+    await expect_text(page, "#evidence-title", "ETH-USD at 17:14:30 UTC")
+    await page.keyboard.press("Escape")
+
+    # The node catches up with more prices than fit on a page.
+    node.prices = complete
+    node.emit("gap", {})
+    await expect(gaps).to_have_count(0)
+    await page.get_by_role("button", name="Show older prices").click()
+    await expect(page.locator("[data-verify]")).to_have_count(36)
+    await expect(gaps).to_have_count(0)
+
+    # Each case has the round, interval and epoch start of the older and then the newer price.
+    found = await page.evaluate(
+        """async (cases) => {
+      const { findRoundBetween } = await import("./page/model.js");
+      const make = ([round, interval, start]) =>
+        ({ report: { round }, document: { interval, start } });
+      return cases.map((prices) => findRoundBetween({}, ...prices.map(make)));
+    }""",
+        [
+            [[600, 600, 0], [1200, 5, 1200]],
+            [[600, 600, 0], [710, 5, 700]],
+            [[595, 5, 0], [600, 600, 600]],
+            [[590, 5, 0], [600, 600, 600]],
+        ],
+    )
+    assert found == [None, 700, None, 595]
 
 
 async def test_trusted_hash_lasts_for_the_tab(node: FakeNode, open_page: OpenPage) -> None:

@@ -127,11 +127,21 @@ export function addNewest(state, { prices, next }) {
   }
   // A page can be empty because the node limits how far it searches.
   if (known.size > 0 && prices.length === 0) return true;
-  if (known.size > 0 && !prices.some((price) => known.has(price.id))) return false;
+  // A node that catches up adds prices between known ones, so only the page's oldest is a safe link.
+  if (known.size > 0 && !known.has(prices.at(-1).id)) return false;
   const oldest = state.prices.at(-1)?.report.round ?? Infinity;
   if (prices.length === 0 || prices.at(-1).report.round <= oldest) state.next = next;
   addPrices(state, prices);
   return true;
+}
+
+/** Return the first round between two prices, or null if they are from consecutive rounds. */
+export function findRoundBetween({ network }, older, newer) {
+  const nextRound = older.report.round + (older.document ?? network).interval;
+  // A new epoch has its own interval, and can start before the previous one's next round.
+  const epochStart = newer.document?.start;
+  const first = epochStart > older.report.round ? Math.min(nextRound, epochStart) : nextRound;
+  return first < newer.report.round ? first : null;
 }
 
 /** Return a price's verification result, or null if it is unverified or has changed since. */

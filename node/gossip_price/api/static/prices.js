@@ -5,8 +5,8 @@
 import { drawBand } from "./band.js";
 import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
-import { formatPlural, formatPrice, shorten } from "./format.js";
-import { findJump, getVerdict } from "./model.js";
+import { formatPlural, formatPrice, formatTime, shorten } from "./format.js";
+import { findJump, findRoundBetween, getNow, getVerdict } from "./model.js";
 import { findMember } from "./names.js";
 import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
 import { setRoundLink } from "./view.js";
@@ -58,7 +58,8 @@ export function drawPrices(state, count) {
   }
   const kept = new Map([...body.children].map((row) => [row.dataset.key, row]));
   const wanted = [];
-  for (const [at, price] of state.prices.slice(0, count).entries()) {
+  const shown = state.prices.slice(0, count);
+  for (const [at, price] of shown.entries()) {
     const jump = findJump(state, price.price, state.prices[at + 1]?.price);
     const verdict = getVerdict(state, price);
     const row = drawRow(state, price, jump, verdict?.band, kept.get(price.id));
@@ -66,6 +67,8 @@ export function drawPrices(state, count) {
     wanted.push(row);
     if (verdict?.open)
       wanted.push(drawProofIfChanged(kept.get(`proof ${price.id}`), verdict, state.network));
+    const missing = at + 1 < shown.length ? findRoundBetween(state, shown[at + 1], price) : null;
+    if (missing !== null) wanted.push(drawGap(state, missing, price.report.round, kept));
   }
   wanted.forEach((row, at) => {
     if (body.children[at] !== row) body.insertBefore(row, body.children[at] ?? null);
@@ -73,7 +76,22 @@ export function drawPrices(state, count) {
   while (body.children.length > wanted.length) body.lastElementChild.remove();
   find("verify-all").disabled = state.prices.length === 0;
   find("resume").hidden = !state.isPaused;
-  drawSummary(state, count);
+  drawSummary(state, shown);
+}
+
+/** Return the row for the rounds from `first` until before `end`. Other nodes may have their prices. */
+function drawGap(state, first, end, kept) {
+  const key = `gap ${state.pair} ${first} ${end}`;
+  if (kept.has(key)) return kept.get(key);
+  const link = make("a");
+  setRoundLink(link, state, 1000 * first);
+  const text = `This node has no price from this round until ${formatTime(1000 * end, getNow(state))}.`;
+  return make(
+    "tr",
+    { role: "row", class: "gap-row", "data-key": key },
+    makeCell(COLUMNS[0], link, { class: "number when" }),
+    make("td", { role: "cell", colspan: COLUMNS.length - 1 }, text),
+  );
 }
 
 function drawProofIfChanged(before, verdict, network) {
@@ -202,8 +220,7 @@ function updateButton(row, verdict) {
   button.replaceChildren(...(icon ? [makeIcon(icon)] : []), label);
 }
 
-function drawSummary(state, count) {
-  const shown = state.prices.slice(0, count);
+function drawSummary(state, shown) {
   const [text, good] = state.hasSummary && shown.length > 0 ? describeRows(state, shown) : ["", null];
   find("verify-summary").dataset.good = String(good);
   setText(find("verify-summary"), text);

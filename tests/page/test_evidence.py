@@ -88,6 +88,14 @@ async def test_chosen_round_shows_its_evidence_or_why_there_is_none(
     await expect(link).to_be_focused()
 
 
+async def test_link_may_have_an_unescaped_offset(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("404")
+    page = await open_page(node.url + "?round=2027-01-16T18:19:30+01:00")
+    await expect_text(page, "#evidence-title", "ETH-USD at 17:19:30 UTC")
+
+
 async def test_members_have_the_names_and_addresses_of_the_rounds_own_epoch(
     node: FakeNode, open_page: OpenPage
 ) -> None:

@@ -19,12 +19,19 @@ export function readView() {
   const read = (name) => (query.get(name) ?? "").slice(0, TEXT_MAX);
   return {
     pair: readPairFragment() ?? read("pair"),
-    // A time without a zone would depend on the browser's.
-    round: /T.*(Z|[+-]\d\d:\d\d)$/.test(read("round")) ? formatRound(Date.parse(read("round"))) : "",
+    round: parseRound(read("round")),
     range: RANGES.has(read("range")) ? read("range") : DEFAULTS.range,
     q: read("q"),
     sort: ORDERS.has(read("sort").replace(/^-/, "")) ? read("sort") : DEFAULTS.sort,
   };
+}
+
+/** Return the view's `round` for a time in the URL's query, or "" if it is not one. */
+function parseRound(text) {
+  // A query decodes an unescaped plus sign as a space.
+  const time = text.replace(/ (?=\d\d:\d\d$)/, "+");
+  // A time without a zone would depend on the browser's.
+  return /T.*(Z|[+-]\d\d:\d\d)$/.test(time) ? formatRound(Date.parse(time)) : "";
 }
 
 /** Return the pair of a link such as /#BTC-USD, or null if the fragment is not a pair. */

@@ -71,3 +71,20 @@ async def test_proxy_that_answers_for_a_stopped_node_is_no_connection(
     await page.clock.fast_forward(10_000)
     await expect_text(page, "#link", "Disconnected")
     await expect(page.get_by_text("Out of date").filter(visible=True)).to_have_count(1)
+
+
+async def test_says_so_if_a_script_fails_to_load(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("net::ERR_FAILED")
+    page = await open_page("about:blank")
+    await page.route("**/model.js", lambda route: route.abort())
+    await page.goto(node.url)
+    await page.evaluate("document.getAnimations().forEach((delay) => delay.finish())")
+    notice = page.get_by_text("scripts have not loaded")
+    await expect(notice).to_be_visible()
+    await expect(page.get_by_text("Connecting")).to_have_count(0)
+    await page.unroute("**/model.js")
+    await page.reload()
+    await expect_text(page, "#link", "Live")
+    await expect(notice).to_have_count(0)

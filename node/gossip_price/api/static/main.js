@@ -330,6 +330,7 @@ find("metrics-link").hidden = location.port === "";
 setUpPairs(state, changeView);
 setUpHistory(state, changeView);
 setUpEvidence(state, changeView);
+find("unloaded").remove();
 start();
 
 setInterval(() => {

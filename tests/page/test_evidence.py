@@ -68,6 +68,7 @@ async def test_chosen_round_shows_its_evidence_or_why_there_is_none(
     await expect(page.locator("#evidence section tbody tr")).to_contain_text(
         ["3,0002,997via USDT-USDbid 29yes", f"no: {MARKUP}", "no: not listed"]
     )
+    await expect_text(page, "#evidence-body", "Outcome: no price for this pair")
     await expect(page.locator("#evidence p.off")).to_have_text("1 of 2 required sources")
     await expect_no_overflow(page)
 

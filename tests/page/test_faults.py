@@ -103,7 +103,7 @@ async def test_sole_member_is_healthy_in_every_view(open_page, monkeypatch, caps
         assert (await ask_health(url)).json() == {"health": "healthy"}
         page = await open_page(url)
         await expect_text(page, "body", "1 of 1 alive")
-        await expect(page.locator("#matrix-aside")).to_be_empty()
+        await expect(page.locator("#matrix")).to_be_hidden()
         await expect(page.locator("#notices > *, .off")).to_have_count(0)
         await page.close()
     check_queries(world, [0], {FIRED: []}, tmp_path)

@@ -116,7 +116,7 @@ async def test_never_moves_back_and_recovers_from_a_forgery(
     await announce(node, page)
     await page.get_by_role("link", name="BTC-USD").press("Enter")
     await expect_text(page, "#price", "No price yet")
-    await expect_text(page, "#price-facts", "after 3 members have signed")
+    await expect_text(page, "#price-facts", "once it is signed by 3 members")
     await expect(page.locator(VERDICT)).to_be_empty()
     await expect(page.locator(ROW_PRICE)).to_have_attribute("title", honest["price"])
     await page.go_back()

@@ -72,9 +72,15 @@ async def test_every_panel_shows_whole_prices(node: FakeNode, open_page: OpenPag
 
 async def test_headline_fits_the_extreme_prices(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page(node.url)
-    for price in ("0.000000000000000001", "0.000017980364", "79228162514.264337593543950335"):
+    for price, shown in (
+        ("0.000000000000000001", "0.000000000000000001"),
+        ("0.000017980364", "0.000017980364"),
+        ("1.000000000001", "1.000000…"),
+        ("79228162514.264337593543950335", "79,228,162,514.264337…"),
+    ):
         node.proven[0]["price"] = price
         node.emit("proven", {})
         await expect(page.locator("#price data")).to_have_attribute("value", price)
+        await expect(page.locator("#price data")).to_have_text(shown)
         await page.locator("#price .unit").evaluate("(unit) => unit.textContent = 'W'.repeat(12)")
         await expect_whole_numbers(page)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from playwright.async_api import expect
 
@@ -50,3 +52,29 @@ async def test_long_and_right_to_left_names_keep_the_layout(
     await expect_text(page, "#matrix-verdict", f"\u2068{ARABIC}\u2069 (0x")
     await expect_text(page, "#matrix-verdict", ") and member 3 (0x")
     await expect_no_overflow(page, WIDTHS)
+
+
+async def test_epoch_change_names_the_members(node: FakeNode, open_page: OpenPage) -> None:
+    node.network_file = dict.fromkeys(("problem", "missedFrom", "superseded")) | {
+        "summary": "epoch 2 starts in 4m: adopted by 0",
+        "namedSummary": f"epoch 2 starts in 4m: adopted by {MARKUP}",
+        "awaitsDatabase": False,
+    }
+    page = await open_page(node.url)
+    await expect_text(page, "#notices", f"Epoch 2 starts in 4m: adopted by {MARKUP}.")
+
+
+@pytest.mark.parametrize("node", [{"members": 1}], indirect=True)
+async def test_sole_member_is_singular(node: FakeNode, open_page: OpenPage) -> None:
+    del node.prices[1:]
+    node.observe(node.begin_round(node.round_index), 0)
+    page = await open_page(node.url)
+    await page.locator("[data-verify]").click()
+    await expect_text(page, ".proof", "Proven")
+    await expect_text(page, "#price-signers", "Signed by")
+    await expect_text(page, "#now-stage", "received")
+    plural = re.compile(r"\b1 (distinct )?(member|price|signature|observation)s")
+    await expect(page.locator("main")).not_to_contain_text(plural)
+    await page.locator("#verify-all").click()
+    await expect_text(page, "#verify-summary", "The price is proven")
+    await expect(page.locator("main")).not_to_contain_text(plural)

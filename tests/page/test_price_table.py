@@ -1,4 +1,4 @@
-"""Tests the table of settled prices while new ones arrive, and the trusted hash across page loads."""
+"""Tests the table of settled prices and the trusted hash."""
 
 from __future__ import annotations
 

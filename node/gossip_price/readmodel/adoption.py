@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from gossip_price.core.adoption import Adoption, Stance
@@ -25,8 +25,15 @@ _PHRASES: Final = {
 }
 
 
-def describe_adoption(adoption: Adoption, active: Document, now_s: int) -> StatusNetworkFile:
-    """Return the state of the network file. Members have their numbers in the `active` epoch."""
+def describe_adoption(
+    adoption: Adoption, active: Document, now_s: int, names: Mapping[str, str]
+) -> StatusNetworkFile:
+    """Return the state of the network file. Members have their numbers in the `active` epoch.
+
+    `names` has the members' names by address.
+    """
+    addresses = map(format_address, active.addresses)
+    by_index = {at: names[address] for at, address in enumerate(addresses) if address in names}
     newest = adoption.newest
     stored = adoption.stored
     problem = None
@@ -37,14 +44,15 @@ def describe_adoption(adoption: Adoption, active: Document, now_s: int) -> Statu
             f" (0x{stored.hash.hex()}), which the file lacks"
         )
     elif adoption.verdict is Stance.AHEAD:
-        problem = f"{_OUTDATED}: {_describe_ahead(adoption, active)}"
+        problem = f"{_OUTDATED}: {_describe_ahead(adoption, active, {})}"
     elif adoption.verdict is Stance.DIFFERENT:
         problem = (
             f"{_SPLIT}: epoch {newest.epoch} in this node's network file is not that"
-            f" of {_name(_select(adoption, active, Stance.DIFFERENT))}"
+            f" of {_name(_select(adoption, active, Stance.DIFFERENT), {})}"
         )
     return StatusNetworkFile(
-        summary=_summarise(adoption, active, now_s),
+        summary=_summarise(adoption, active, now_s, {}),
+        named_summary=_summarise(adoption, active, now_s, by_index),
         problem=problem and f"{problem}; keep the journal, and follow {RUNBOOK}",
         missed_from=adoption.missed_from,
         superseded=stored.previous if stored else None,
@@ -52,14 +60,16 @@ def describe_adoption(adoption: Adoption, active: Document, now_s: int) -> Statu
     )
 
 
-def _summarise(adoption: Adoption, active: Document, now_s: int) -> str | None:
+def _summarise(
+    adoption: Adoption, active: Document, now_s: int, names: Mapping[int, str]
+) -> str | None:
     newest = adoption.newest
     stances = set(adoption.stances.values())
     is_pending = newest.epoch > active.epoch
     parts = []
     if is_pending or stances & {Stance.MISSING, Stance.DIFFERENT}:
         groups = [
-            f"{phrase} {_number(members)}"
+            f"{phrase} {_number(members, names)}"
             for stance, phrase in _PHRASES.items()
             if (members := _select(adoption, active, stance))
         ]
@@ -70,28 +80,31 @@ def _summarise(adoption: Adoption, active: Document, now_s: int) -> str | None:
         when = f"starts in {left}" if is_pending else "has started"
         parts.append(f"epoch {newest.epoch} {when}: {', '.join(groups)}")
     if Stance.AHEAD in stances:
-        parts.append(_describe_ahead(adoption, active))
+        parts.append(_describe_ahead(adoption, active, names))
     if is_pending and adoption.awaits_database:
         parts.append("this node signs no handover until it has read its database")
     return "; ".join(parts) or None
 
 
-def _describe_ahead(adoption: Adoption, active: Document) -> str:
+def _describe_ahead(adoption: Adoption, active: Document, names: Mapping[int, str]) -> str:
     ahead = _select(adoption, active, Stance.AHEAD)
     has_left = any(active.addresses[index] in adoption.elsewhere for index in ahead)
     action = "moved on" if has_left else "signed a handover"
-    return f"{_name(ahead)} {action} to an epoch that this node does not know"
+    return f"{_name(ahead, names)} {action} to an epoch that this node does not know"
 
 
 def _select(adoption: Adoption, active: Document, stance: Stance | None) -> list[int]:
     return [at for at, one in enumerate(active.addresses) if adoption.stances.get(one) is stance]
 
 
-def _name(indices: Sequence[int]) -> str:
-    return name_members(indices[:_NAMED_MAX]) + _count_unnamed(indices)
+def _name(indices: Sequence[int], names: Mapping[int, str]) -> str:
+    labels = [names.get(index, index) for index in indices[:_NAMED_MAX]]
+    return name_members(labels) + _count_unnamed(indices)
 
 
-def _number(indices: Sequence[int]) -> str:
+def _number(indices: Sequence[int], names: Mapping[int, str]) -> str:
+    if names:
+        return _name(indices, names)
     return join_indices(indices[:_NAMED_MAX]) + _count_unnamed(indices)
 
 

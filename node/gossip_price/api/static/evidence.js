@@ -2,7 +2,7 @@
 
 import { ApiProblem, fetchJson } from "./connection.js";
 import { drawIfChanged, find, make, makeCell, makeTable, setText } from "./dom.js";
-import { formatPrice, formatTime } from "./format.js";
+import { formatPlural, formatPrice, formatTime } from "./format.js";
 import { getNow } from "./model.js";
 import { drawMember } from "./names.js";
 import { describeReason, isUnlisted } from "./sources.js";
@@ -12,6 +12,8 @@ import { formatRound } from "./view.js";
 const REFRESH_MS = 2000;
 const UNPUBLISHED =
   "A proxy in front of this node does not publish /evidence/v1/round. Publishing it is opt-in, because exchanges restrict redistribution of their quotes. Open the member’s dashboard directly.";
+/** Display text for a round without a price. A member may stop before it records a round's end. */
+const OUTCOMES = { open: "no result recorded", unpriced: "no price for this pair", lost: "no signed report" };
 
 const [dialog, older, newer] = ["evidence", "round-older", "round-newer"].map(find);
 /** The chosen round's request: {path, dueMs, evidence, problem}. */
@@ -85,7 +87,7 @@ const showPrice = (price) => (price ? formatPrice(price) : "no price");
 
 function drawBody(evidence) {
   const { notice, members, needed, outcome, price, confidence, signers, observations, steps } = evidence;
-  const result = price ? formatPrice(price) + (confidence ? ` ± ${formatPrice(confidence)}` : "") : outcome;
+  const result = price ? formatPrice(price) + (confidence ? ` ± ${formatPrice(confidence)}` : "") : (OUTCOMES[outcome] ?? "no price");
   const report = outcome === "unpriced" ? "a report without this pair" : "a report";
   const rows = Array.from({ length: members }, (_, index) => {
     const one = observations.find((observation) => observation.member === index);
@@ -99,7 +101,7 @@ function drawBody(evidence) {
   return [
     make("p", { class: "aside" }, notice),
     make("h3", {}, `Outcome: ${result}`),
-    make("p", { class: "aside" }, `${signers.length} of ${members} members signed ${report}, ${needed} required.`),
+    make("p", { class: "aside" }, `${signers.length} of ${formatPlural(members, "member")} signed ${report}, ${needed} required.`),
     drawTable("Observations", ["Member", "Observation", "In the report", "Signed"], rows),
     ...(steps.length > 0 ? steps.map(drawStep) : [make("h3", {}, "This node did not query its sources")]),
   ];

@@ -7,17 +7,20 @@ export function shorten(hex) {
 
 /** Maximum number of de-emphasised trailing digits in a displayed price. */
 const TAIL_MAX = 6;
+/** An ellipsis needs the room of this many digits. */
+export const ELLIPSIS_DIGITS = 2;
 
 const groupDigits = (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ",");
 
-/** Split a decimal string into its prominent leading digits and its de-emphasised tail. */
+/** Split a decimal string into its prominent leading digits and its tail, which ends in … if it is cut. */
 export function splitPrice(text) {
   const [whole, fraction = ""] = text.split(".");
   const grouped = groupDigits(whole);
   // For prices below 1, the head extends to the second significant digit.
   const lead = whole === "0" ? Math.max(2, fraction.search(/[1-9]/) + 2) : 2;
   const head = fraction.slice(0, lead);
-  const tail = fraction.slice(lead, lead + TAIL_MAX).replace(/0+$/, "");
+  const rest = fraction.slice(lead).replace(/0+$/, "");
+  const tail = rest.length > TAIL_MAX ? `${rest.slice(0, TAIL_MAX - ELLIPSIS_DIGITS)}…` : rest;
   return { head: head === "" ? grouped : `${grouped}.${head}`, tail };
 }
 

@@ -2,7 +2,7 @@
 
 import { drawBand } from "./band.js";
 import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
-import { formatPlural, formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
+import { ELLIPSIS_DIGITS, formatPlural, formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
 import { getNow, analyzeObservations } from "./model.js";
 import { drawMember, findMember, formatMember } from "./names.js";
 
@@ -29,7 +29,8 @@ export function drawHeadline(state) {
     if (newest === null) return [make("span", { class: "waiting" }, waiting)];
     const { head, tail } = splitPrice(newest.price);
     const quote = newest.pair.split("-")[1] ?? "";
-    find("price").style.setProperty("--characters", head.length + tail.length);
+    const tailWidth = tail.replace("…", "0".repeat(ELLIPSIS_DIGITS)).length;
+    find("price").style.setProperty("--characters", head.length + tailWidth);
     return [
       make("data", { value: newest.price, title: newest.price }, head, make("span", { class: "tail" }, tail)),
       make("span", { class: "unit" }, quote),
@@ -76,7 +77,7 @@ export function drawHeadline(state) {
       make(
         "p",
         {},
-        `${median}Signed by ${signers.length} of ${epoch?.members.length ?? members.length} members (${epoch?.minimumSigners ?? "?"} required).`,
+        `${median}Signed by ${signers.length} of ${formatPlural(epoch?.members.length ?? members.length, "member")} (${epoch?.minimumSigners ?? "?"} required).`,
       ),
       make("ul", {}, ...signers.map((one) => drawSigner(one, byMember.get(one.address)))),
     ];
@@ -104,7 +105,7 @@ function describeNext({ network, connection }, now) {
 
 function describeFirstPrice({ network, latest }) {
   if (!latest.hasLoaded) return latest.problem ?? "";
-  return `The first price appears after ${network.quorum.needed} members have signed it.`;
+  return `The first price appears once it is signed by ${formatPlural(network.quorum.needed, "member")}.`;
 }
 
 /** The text is the same for every current price, so screen readers announce only real changes. */

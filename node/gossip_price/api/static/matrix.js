@@ -12,15 +12,16 @@ const NUMBERS_MAX = 24;
 export function drawMatrix({ network }) {
   if (network === null) return;
   const { matrix, isolated = [], deaf = [] } = network;
+  const size = matrix.members.length;
+  // A sole member has no peer to report on.
+  find("connectivity").hidden = size === 1;
   const known = new Map(matrix.members.map((address) => [address, findMember(network, address)]));
   const labels = [...known.values()].map(({ name, state }) => [name, state]);
   // A silent member's row keeps its last counts.
   const reports = matrix.rows.filter(
     (row) => !isOffline(known.get(row.member)) && row.heard.some((count) => count !== null),
   ).length;
-  const size = matrix.members.length;
-  // A sole member has no peer to report on.
-  setText(find("matrix-aside"), size === 1 ? "" : `${reports} of ${size} reporting`);
+  setText(find("matrix-aside"), `${reports} of ${size} reporting`);
   drawIfChanged(find("matrix"), [matrix, labels, isolated, deaf], () => [
     drawTable(matrix, known, isolated, deaf),
   ]);

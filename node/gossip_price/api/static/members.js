@@ -76,7 +76,7 @@ function drawRow(member, count) {
       state,
       member.obstacle
         ? make("span", { class: "state late" }, member.obstacle)
-        : make("span", { class: `state ${member.state}` }, member.state),
+        : make("span", { class: `state ${member.state}` }, member.state === "never" ? "never seen" : member.state),
     ),
     makeCell(observed, member.observation, {
       class: member.isPriceOutlier ? "number off" : "number",

@@ -2,7 +2,7 @@
 
 import { find, make, setText } from "./dom.js";
 import { describeFaults, listFaults, toSentence } from "./faults.js";
-import { formatBasisPoints, formatDuration, formatPrice, formatRatio, formatSpread, formatTime } from "./format.js";
+import { formatBasisPoints, formatDuration, formatPlural, formatPrice, formatRatio, formatSpread, formatTime } from "./format.js";
 import { findJump, findQuotable, getNow, isPriceStale, listRecentPrices } from "./model.js";
 import { isolate } from "./names.js";
 import { describeReason, isUnlisted } from "./sources.js";
@@ -51,11 +51,10 @@ function formatMembers({ members }, addresses) {
   return joinSome(listed.map(({ name, index }) => (name ? isolate(name) : `member ${index}`)));
 }
 
-/** Return the names behind the numbers of the members that lack this node's newest epoch. */
-function nameUnadopted({ members }) {
-  const named = members.filter((one) => one.name && one.adoption !== "adopted");
-  const names = named.map(({ index, name }) => `${index} is ${isolate(name)}`);
-  return names.length > 0 ? ` (${joinSome(names)})` : "";
+/** A member's name at the start of the sentence stays as it is written. */
+function describeEpochChange({ members, networkFile: { namedSummary } }) {
+  const startsWithName = members.some(({ name }) => name && namedSummary.startsWith(name));
+  return startsWithName ? `${namedSummary}.` : toSentence(namedSummary);
 }
 
 /**
@@ -117,18 +116,19 @@ function findNotices(state, nowMs) {
   const { quorum, members, networkFile: file } = network;
   if (file?.summary && !file.problem?.includes(file.summary)) {
     const isAgreed = members.every((one) => one.adoption === "adopted");
-    add(isAgreed ? "note" : "warn", "adoption", "Epoch change.", toSentence(file.summary + nameUnadopted(network)), true);
+    add(isAgreed ? "note" : "warn", "adoption", "Epoch change.", describeEpochChange(network), true);
   }
   const sourceProblem = describeSourceProblem(state);
   if (sourceProblem !== null) add(sourceProblem.kind, "sources", sourceProblem.title, sourceProblem.text, true);
   const able = quorum.able ?? quorum.alive;
   const isQuorumLost = listFaults(network, "quorum").length > 0;
   if (able === quorum.needed && !isQuorumLost && members.length > quorum.needed) {
+    const online = able === 1 ? "is online" : "are online";
     add(
       "warn",
       "margin",
       "Quorum at risk.",
-      `Only the required ${quorum.needed} members ${able < quorum.alive ? "can sign" : "are online"}. If one more fails, no price can be proven.`,
+      `Only the required ${formatPlural(quorum.needed, "member")} ${able < quorum.alive ? "can sign" : online}. If one more fails, no price can be proven.`,
     );
   }
   if (network.disagreement) {

@@ -128,14 +128,14 @@ const getPairState = (round, leading) => (isUnpriced(round, leading) ? "lost" : 
 
 /** Return a one-line status for the current round. */
 function describe({ network, pair }, round, leading) {
-  const members = network?.members.length ?? "?";
+  const members = network.members.length;
   const count = `${leading?.signers.length ?? 0} of ${members}`;
   if (isUnpriced(round, leading)) return `No ${pair} price: ${explainUnpriced(round)}`;
   switch (round.state) {
     case "observing":
       return round.observed.length === 0
         ? "Waiting for observations"
-        : `${round.observed.length} of ${members} observations received`;
+        : `${round.observed.length} of ${formatPlural(members, "observation")} received`;
     case "signing":
       return `${count} signed, ${round.needed} required`;
     case "proven":
@@ -157,13 +157,13 @@ function describe({ network, pair }, round, leading) {
 /** Explain why the round's report has no price for the selected pair. */
 function explainUnpriced({ observed, needed }) {
   const count = observed.filter(({ price }) => price !== null).length;
-  return count < needed ? `${count} of ${needed} required observations` : "observations disagree";
+  return count < needed ? `${count} of ${formatPlural(needed, "required observation")}` : "observations disagree";
 }
 
 /** Return a short status for a previous round. */
 function describeBriefly({ network }, round, leading) {
   if (isUnpriced(round, leading)) return `no price: ${explainUnpriced(round)}`;
-  const labels = { signing: "not proven", proven: "settling", observing: "no report" };
+  const labels = { signing: "not proven", proven: "settling", observing: "no report", lost: "no price" };
   const state = labels[round.state] ?? round.state;
   return leading
     ? `${state}, ${leading.signers.length} of ${network?.members.length ?? "?"}`

@@ -2,7 +2,7 @@
 
 import { explainMissingBand } from "./band.js";
 import { make, makeIcon } from "./dom.js";
-import { shorten } from "./format.js";
+import { formatPlural, shorten } from "./format.js";
 import { Undecided, verifyPrice } from "./verify.js";
 
 const makeItem = (...children) => make("li", {}, ...children);
@@ -37,7 +37,7 @@ function drawEvidence(verdict, names) {
     makeItem("The Merkle proof links this pair and price to the signed root. Price ID: ", makeCode(verdict.id)),
     drawBandEvidence(verdict),
     makeItem(
-      `Valid signatures from ${signers.length} distinct members (${verdict.needed} required):`,
+      `Signed by ${formatPlural(signers.length, "member")} (${verdict.needed} required):`,
       make("ul", { class: "signed" }, ...signers),
       names.some(Boolean) ? "Only the addresses are proven. The names are this node’s labels." : null,
     ),
@@ -68,7 +68,7 @@ export function describeTotals(verdicts) {
   const unproven = verdicts.filter((one) => !one.proven).length - undecided;
   if (unproven + undecided > 0) {
     const describe = (count, text) =>
-      count === 0 ? "" : `${count} of ${total} prices ${count === 1 ? "is" : "are"} ${text}. `;
+      count === 0 ? "" : `${count} of ${formatPlural(total, "price")} ${count === 1 ? "is" : "are"} ${text}. `;
     return [
       `${describe(unproven, "NOT PROVEN")}${describe(undecided, "undecided and may be valid")}See the reasons below.`,
       unproven > 0 ? false : null,
@@ -79,5 +79,6 @@ export function describeTotals(verdicts) {
     ? `against epoch hash ${hashes.map(shorten).join(", ")}, supplied by this node`
     : "against your trusted hash";
   const signatures = verdicts.flatMap((one) => one.signers).length;
-  return [`All ${total} prices are proven ${trust} (${signatures} signatures checked).`, true];
+  const subject = total === 1 ? "The price is" : `All ${total} prices are`;
+  return [`${subject} proven ${trust} (${formatPlural(signatures, "signature")} checked).`, true];
 }

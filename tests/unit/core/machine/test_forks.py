@@ -46,7 +46,7 @@ def store(world, before, after, signatures=None):
     world.table.handovers[before.document.hash] = signatures or hand_over(before, after, range(3))
 
 
-def describe(world, index):
+def describe(world, index, **more):
     """Return the member's `/api/v1/network` response."""
     node = world.nodes[index]
     now = world.now(node)
@@ -55,7 +55,7 @@ def describe(world, index):
     adoption = machine.describe_adoption(presences, now)
     is_active = adoption.newest.start * 1000 <= now.wall_ms
     document = adoption.newest if is_active else world.network.document
-    facts = NetworkFacts(now, document, machine.me, presences=presences, adoption=adoption)
+    facts = NetworkFacts(now, document, machine.me, presences=presences, adoption=adoption, **more)
     return describe_network(facts)
 
 
@@ -92,6 +92,12 @@ def test_every_member_sees_who_has_adopted_a_pending_epoch():
     wait(world, 1)
     assert read(world, 1, "summary") == (
         "epoch 2 starts in 4m: adopted by 1 and 2, different at 0, missing at 3"
+    )
+    members = FIRST.document.members
+    names = {members[0].address: "Acme", members[1].address: "Globex"}
+    assert describe(world, 1, names=names)["networkFile"]["namedSummary"] == (
+        "epoch 2 starts in 4m: adopted by Globex and member 2, different at Acme,"
+        " missing at member 3"
     )
     assert list_problems(world, 1) == [(0, "has a different epoch in its network file")]
     assert read(world, 1, "problem") is None

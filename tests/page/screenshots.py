@@ -76,6 +76,7 @@ async def stop_pair(node: FakeNode, page: Page) -> None:
     node.names[3] = "Globex Market Data Services International"
     node.history.prices |= {"BTC-USD": 100_000, "SHIB-USD": 0.000000001}
     node.stopped["SOL-USD"] = 360
+    node.overdue_age_s = 300
     node.history.quotes["SOL-USD"] = {"time": format_ms(node.now_ms() - 360_000)}
     await silence_member(node, page)
 

@@ -145,6 +145,8 @@ async function refreshNetwork() {
   const isNewEpoch = state.network !== null && state.network.epoch.hash !== network.epoch.hash;
   state.network = network;
   selectPair();
+  // An overdue pair has no event, and the list of pairs must agree with the banner.
+  if (listFaults(network, "price").length > 0) scheduleQuotes();
   if (!isNewEpoch || network.role === "bootstrap") return;
   attempt("epochs", loadEpochs);
   attempt("feed", loadFeed);

@@ -39,7 +39,7 @@ export function makeState(view) {
 }
 
 /** Return the headline's initial state for a pair. See latest.js, and current.js for `verdict`. */
-export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false, problem: null });
+export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false, problem: null, askedMs: 0 });
 
 /**
  * Return a pair's newest price for panels that show no verdict, or null.
@@ -225,10 +225,14 @@ export function findJump({ network }, price, before) {
   return Math.abs(ratio) > (network?.jumpRatio ?? Infinity) ? ratio : null;
 }
 
-/** Whether a pair's newest proven price is overdue. The node's limit includes the time to settle. */
+/**
+ * Whether the selected pair's newest proven price was overdue at the last request for a newer one.
+ *
+ * A hidden tab sends no requests. The node's limit includes the time to settle.
+ */
 export function isProvenOverdue(state, { report }) {
   const { overdueAge, settle } = state.network;
-  return getNow(state) / 1000 - report.round > overdueAge - settle;
+  return state.latest.askedMs / 1000 - report.round > overdueAge - settle;
 }
 
 /**

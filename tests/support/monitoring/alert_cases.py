@@ -587,14 +587,16 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         ),
         Case(
             "two rounds that are longer than a minute",
-            {("rounds_unpriced_in_a_row", "a", PAIR): "2", ("interval_seconds", "a", ""): "61"},
+            {("rounds_unpriced_in_a_row", "a", PAIR): "2"},
             at=0,
             fires=_NETWORK,
+            terms={"interval_seconds": 61},
         ),
         Case(
             "two rounds of a minute",
-            {("rounds_unpriced_in_a_row", "a", PAIR): "2", ("interval_seconds", "a", ""): "60"},
+            {("rounds_unpriced_in_a_row", "a", PAIR): "2"},
             at=0,
+            terms={"interval_seconds": 60},
         ),
         Case(
             "only a disconnected node has a stale count",

@@ -34,8 +34,8 @@ interface IPool {
 
 /// Adds liquidity to a pool and trades in it, minting whatever it owes.
 contract Trader {
-    function addLiquidity(IPool pool, uint128 amount) external {
-        pool.mint(address(this), -887220, 887220, amount, "");
+    function addLiquidity(address pool, uint128 amount) external virtual {
+        IPool(pool).mint(address(this), -887220, 887220, amount, "");
     }
 
     function movePrice(IPool pool, bool isDown, uint160 sqrtPrice) external {
@@ -47,7 +47,7 @@ contract Trader {
         IPool(msg.sender).token1().mint(msg.sender, owed1);
     }
 
-    function uniswapV3SwapCallback(int256 owed0, int256 owed1, bytes calldata data) external {
+    function uniswapV3SwapCallback(int256 owed0, int256 owed1, bytes calldata data) public {
         uniswapV3MintCallback(owed0 > 0 ? uint256(owed0) : 0, owed1 > 0 ? uint256(owed1) : 0, data);
     }
 }

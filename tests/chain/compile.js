@@ -7,6 +7,7 @@ const read = (path) => readFileSync(require.resolve(path), "utf8");
 const PYTH = ["IPyth", "PythAggregatorV3", "PythUtils"].map((name) => `@pythnetwork/pyth-sdk-solidity/${name}.sol`);
 const sources = {
   "Fixtures.sol": { content: read("./Fixtures.sol") },
+  "Pools.sol": { content: read("./Pools.sol") },
   "Consumers.sol": { content: read("./Consumers.sol") },
   "Shop.sol": { content: read("../../docs/consumers/contracts.md").match(/```solidity\n(.*?)```/s)[1] },
   "Till.sol": { content: read("../../docs/pyth.md").match(/```solidity\n(.*?)```/s)[1] },
@@ -21,12 +22,24 @@ for (const error of output.errors ?? []) if (error.severity === "error") console
 const compiled = {};
 for (const [name, { abi, evm }] of Object.values(output.contracts).flatMap(Object.entries))
   compiled[name] = { abi, bytecode: evm.bytecode.object };
-for (const name of ["UniswapV3Factory", "UniswapV3Pool"]) {
-  const { abi, bytecode } = require(`@uniswap/v3-core/artifacts/contracts/${name}.sol/${name}.json`);
-  compiled[name] = { abi, bytecode };
+const artifact = (source, name) => `${source}/artifacts/contracts/${name}.sol/${name}.json`;
+const PUBLISHED = {
+  AaveOracle: "@aave/core-v3/artifacts/contracts/misc/AaveOracle.sol/AaveOracle.json",
+  UniswapV2Factory: "@uniswap/v2-core/build/UniswapV2Factory.json",
+  UniswapV2Pair: "@uniswap/v2-core/build/UniswapV2Pair.json",
+  UniswapV3Factory: artifact("@uniswap/v3-core", "UniswapV3Factory"),
+  UniswapV3Pool: artifact("@uniswap/v3-core", "UniswapV3Pool"),
+  PoolManager: "@uniswap/v4-core/out/PoolManager.sol/PoolManager.json",
+  PancakeV3Pool: artifact("@pancakeswap/v3-core", "PancakeV3Pool"),
+};
+for (const part of ["Factory", "PoolDeployer", "Pool"]) {
+  PUBLISHED[`Algebra${part}`] = artifact("@cryptoalgebra/core", `Algebra${part}`);
+  PUBLISHED[`Integral${part}`] = artifact("@cryptoalgebra/integral-core", `Algebra${part}`);
 }
-const { abi, bytecode } = require("@aave/core-v3/artifacts/contracts/misc/AaveOracle.sol/AaveOracle.json");
-compiled.AaveOracle = { abi, bytecode };
+for (const [name, path] of Object.entries(PUBLISHED)) {
+  const { abi, bytecode } = require(path);
+  compiled[name] = { abi, bytecode: bytecode.object ?? bytecode }; // Foundry's artifacts nest the code
+}
 compiled.AggregatorV2V3Interface = { abi: require("@chainlink/contracts/abi/v0.8/AggregatorV2V3Interface.json") };
 // viem does not export the bytecode from its package root.
 const { multicall3Bytecode } = await import("./node_modules/viem/_esm/constants/contracts.js");

@@ -32,7 +32,13 @@ from gossip_price.adapters.sources.schedule import Misfit, Timing
 from gossip_price.adapters.sources.source_json import describe_sources
 from gossip_price.adapters.sources.stream import SEPARATE_PAIRS_MAX
 from gossip_price.cli.shared_options import add_pairs_option
-from gossip_price.cli.sources_output import BandUnits, format_comparison, format_json, format_tables
+from gossip_price.cli.sources_output import (
+    BandUnits,
+    Pools,
+    format_comparison,
+    format_json,
+    format_tables,
+)
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import (
@@ -93,6 +99,7 @@ class _Results(NamedTuple):
     described: Mapping[str, Any]
     by_source: ResultsBySource
     misfits: Mapping[str, Misfit]
+    pools: Pools
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -156,9 +163,10 @@ def run(options: argparse.Namespace) -> int:
         comparisons = _cross_check(query, prices, results)
 
     if options.json:
-        print(format_json(results.described, bands, warnings, comparisons))
+        print(format_json(results.described, bands, results.pools, warnings, comparisons))
     else:
-        lines = format_tables(prices, bands, results.responses, int(time.time() * 1000))
+        now_ms = int(time.time() * 1000)
+        lines = format_tables(prices, bands, results.responses, results.pools, now_ms)
         lines += [f"warning: {one}" for one in warnings]
         if comparisons is not None:
             lines += ["", *map(format_comparison, comparisons)]
@@ -248,6 +256,7 @@ async def _query_sources(query: _Query) -> _Results:
         responses = source.describe()
         described = msgspec.to_builtins(describe_sources(source))
         by_source = source.outcome.by_source if source.outcome else {}
+        pools = await source.describe_pools()
         misfits = {}
         if timing is not None:
             if any((one.latency_ms or 0) > timing.deadline_s * 1_000 for one in responses):
@@ -258,7 +267,7 @@ async def _query_sources(query: _Query) -> _Results:
         await source.aclose()
     names = (one.name for one in query.configured.sources)
     own_misfits = {name: misfits[name] for name in names if name in misfits}
-    return _Results(prices, responses, described, by_source, own_misfits)
+    return _Results(prices, responses, described, by_source, own_misfits, pools)
 
 
 def _compute_bands(pairs: Sequence[str], prices: Sequence[SourcePrice]) -> dict[str, BandUnits]:

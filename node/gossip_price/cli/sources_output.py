@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from decimal import Context
+from decimal import Context, Decimal
 from typing import Any, Final, NamedTuple
 
 from gossip_price.adapters.sources import SourceAnswer
 from gossip_price.adapters.sources.cross_check import Comparison
+from gossip_price.adapters.sources.pools.description import PoolDescription, Token
+from gossip_price.adapters.sources.response import show
+from gossip_price.markets.chain_markets import NATIVE
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP
+from gossip_price.pricing.pool_median import SAMPLES, describe_depth
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
 
@@ -17,6 +21,9 @@ _DIGITS: Final = Context(prec=10)
 _HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
 #: Whether each column is numeric, and therefore right-aligned.
 _IS_NUMBER: Final = (False, False, True, True, True, True, False)
+
+Pools = Mapping[tuple[str, str], PoolDescription]
+"""The descriptions of pools, by source name and pair."""
 
 
 class BandUnits(NamedTuple):
@@ -30,6 +37,7 @@ class BandUnits(NamedTuple):
 def format_json(
     described: Mapping[str, Any],
     bands: Mapping[str, BandUnits],
+    pools: Pools,
     warnings: Sequence[str],
     comparisons: Sequence[Comparison] | None,
 ) -> str:
@@ -40,6 +48,8 @@ def format_json(
             pair: {name: format_price(units) for name, units in band._asdict().items()}
             for pair, band in bands.items()
         }
+    if pools:
+        output["pools"] = [_encode_pool(*key, pool) for key, pool in pools.items()]
     output["warnings"] = warnings
     if comparisons is not None:
         output["crossCheck"] = [one._asdict() for one in comparisons]
@@ -50,9 +60,10 @@ def format_tables(
     prices: Sequence[SourcePrice],
     bands: Mapping[str, BandUnits],
     responses: Sequence[SourceAnswer],
+    pools: Pools,
     now_ms: int,
 ) -> list[str]:
-    """Return the output lines: for each pair, its price, its band and a table of sources."""
+    """Return the output lines: each pair's price and band, a table of sources, and its pools."""
     lines = []
     shown = {one.pair: one for one in prices}
     for pair in dict.fromkeys([*shown, *(one.pair for one in responses)]):
@@ -74,6 +85,9 @@ def format_tables(
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
         rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
         lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
+        for (source, priced), pool in pools.items():
+            if priced == pair:
+                lines += _format_pool(source, pool)
         lines.append("")
     return lines[:-1]
 
@@ -85,6 +99,46 @@ def format_comparison(one: Comparison) -> str:
         verdict = f"{one.compared - len(one.far)} sources agree"
         verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
     return f"cross-check {one.pair}: {verdict}"
+
+
+def _format_pool(source: str, pool: PoolDescription) -> list[str]:
+    base, quote = map(_format_token, (pool.base, pool.quote))
+    lines = [
+        f"  {source} reads a pool of the kind {pool.kind}",
+        f"    tokens     base {base}, quote {quote}",
+    ]
+    if samples := pool.samples:
+        depth = describe_depth(samples.typical.depth)
+        lines += [
+            f"    liquidity  {samples.typical.liquidity}, {depth}",
+            f"    samples    {_format_number(samples.low)} to {_format_number(samples.high)},"
+            f" {samples.counted} of {SAMPLES} count",
+        ]
+    return lines
+
+
+def _format_token(token: Token) -> str:
+    if token.address == NATIVE:
+        return "the native coin"
+    return show(token.symbol) if token.symbol else f"{token.address} (no symbol)"
+
+
+def _encode_pool(source: str, pair: str, pool: PoolDescription) -> dict[str, object]:
+    samples = pool.samples and {
+        "liquidity": str(pool.samples.typical.liquidity),
+        "quoteTokens": _format_number(pool.samples.typical.depth),
+        "low": _format_number(pool.samples.low),
+        "high": _format_number(pool.samples.high),
+        "counted": pool.samples.counted,
+    }
+    return {
+        "source": source,
+        "pair": pair,
+        "kind": pool.kind,
+        "base": pool.base._asdict(),
+        "quote": pool.quote._asdict(),
+        "samples": samples,
+    }
 
 
 def _is_explained(responses: Sequence[SourceAnswer]) -> bool:
@@ -109,7 +163,11 @@ def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
 
 def _shorten(price: int) -> str:
     """Format a price with at most 10 significant digits."""
-    return f"{_DIGITS.create_decimal(format_price(price)).normalize():f}"
+    return _format_number(Decimal(format_price(price)))
+
+
+def _format_number(number: Decimal) -> str:
+    return f"{_DIGITS.normalize(number):f}"
 
 
 def _align(rows: Sequence[Sequence[str]]) -> list[str]:

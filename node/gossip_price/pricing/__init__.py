@@ -9,5 +9,6 @@ Read the modules in this order:
 5. `combining`: the order of those steps, and how many sources each needs, given their `history`.
 6. `band`: the uncertainty of the result.
 
+`pool_median` turns the samples of a pool into one quote, before step 3.
 `trace` decides nothing. It records these steps for `gossip-price explain`.
 """

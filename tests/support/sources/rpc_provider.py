@@ -57,7 +57,7 @@ def _count_ticks(number, block):
     return 100 * number * _WINDOW_S + block % 100_000
 
 
-class _CallError(Exception):
+class CallError(Exception):
     pass
 
 
@@ -91,7 +91,7 @@ class Provider:
             return self.batch_response, 0
         try:
             body = {"result": self._execute(request["method"], request["params"], unix_s)}
-        except _CallError as error:
+        except CallError as error:
             body = {"error": {"code": -32000, "message": str(error)}}
         delay_s = self.code_s if request["method"] == "eth_getCode" else self.batch_s * is_batch
         return (200, json.dumps(body), {}), delay_s
@@ -130,7 +130,7 @@ class Provider:
     def _try_call(self, address, may_fail, data, block):
         try:
             return True, self._call(address, data, block, is_batch=True)
-        except _CallError as error:
+        except CallError as error:
             if "gas" in str(error) or not may_fail:
                 raise
             return False, (10**18).to_bytes(32)  # the data of a revert can look like a rate
@@ -141,9 +141,9 @@ class Provider:
         if fault in SENDER_FAULTS and not is_batch:
             fault = ""
         if fault.startswith("reverts"):
-            raise _CallError("execution reverted")
+            raise CallError("execution reverted")
         if fault == "burns gas":
-            raise _CallError("out of gas")
+            raise CallError("out of gas")
         if fault:
             return bytes(32 if fault.startswith("zero") else 0)
         ticks = _count_ticks(number, block)
@@ -159,7 +159,7 @@ class Provider:
 
 
 def _get_number(address):
-    return int(address[2:]) - 100
+    return None if address == MULTICALL else int(address[2:]) - 100
 
 
 @lru_cache

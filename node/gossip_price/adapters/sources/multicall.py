@@ -11,7 +11,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from gossip_price.adapters.sources.contract_prices import Call, Outputs
+from gossip_price.adapters.sources.contract_calls import Call, Outputs
+from gossip_price.adapters.sources.rpc_endpoint import RevertError
 from gossip_price.crypto import keccak256
 from gossip_price.markets.chain_markets import ChainMarket
 from gossip_price.pricing.quotes import QuoteResult, SourceError
@@ -61,7 +62,7 @@ class Batching:
 
     def record_code(self, code: str) -> None:
         """Record the code at Multicall3's address, in hex."""
-        self.is_deployed = keccak256(_parse_hex(code)[:-_METADATA_BYTES]).hex() in CODE_HASHES
+        self.is_deployed = is_genuine(code)
         if self.is_deployed:
             self.record_success()
         else:
@@ -81,6 +82,11 @@ class Batching:
     def record_success(self) -> None:
         """End a pause, and reset the backoff."""
         self._backoff = self._queries_to_wait = 0
+
+
+def is_genuine(code: str) -> bool:
+    """Return whether the code at Multicall3's address, in hex, is Multicall3's."""
+    return keccak256(_parse_hex(code)[:-_METADATA_BYTES]).hex() in CODE_HASHES
 
 
 def is_answer(result: QuoteResult) -> bool:
@@ -128,7 +134,7 @@ def decode_batch(calls: Sequence[Call], output: str) -> Outputs:
         if read_word(entry) == 1:
             outputs[call] = f"0x{data[start:end].hex()}"
         else:
-            outputs[call] = SourceError("rpc", "the call failed in a Multicall3 batch")
+            outputs[call] = RevertError("rpc", "the call failed in a Multicall3 batch")
     return outputs
 
 

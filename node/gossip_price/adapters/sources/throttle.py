@@ -71,6 +71,10 @@ class Throttle:
         """Return the seconds that remain of a pause that the source has asked for."""
         return max(0, self._paused_until_ms - self._clock.now().mono_ms) / 1_000
 
+    def is_slowed(self) -> bool:
+        """Return whether the source has throttled a request in the last hour or more."""
+        return self._get_slowdown() > 1
+
     def get_latency_s(self) -> float:
         """Return the usual latency, or 0 if the only response also had to open the connection."""
         if len(times_ms := self.latencies_ms) < 2:

@@ -9,7 +9,7 @@ from collections import Counter
 import pytest
 from eth_abi import encode
 
-from gossip_price.adapters.sources.contract_prices import Call
+from gossip_price.adapters.sources.contract_calls import Call
 from gossip_price.adapters.sources.multicall import decode_batch, encode_batch
 from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.network.bands import name_edges

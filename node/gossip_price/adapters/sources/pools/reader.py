@@ -1,0 +1,73 @@
+"""Send the requests that pools need: headers, and calls at a given block."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
+from dataclasses import dataclass
+
+from gossip_price.adapters.sources import multicall
+from gossip_price.adapters.sources.chain_head import Header, read_header
+from gossip_price.adapters.sources.contract_calls import Call, Outputs
+from gossip_price.adapters.sources.response import ParsedResponse
+from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
+from gossip_price.pricing.quotes import SourceError
+
+
+@dataclass(frozen=True)
+class Reader:
+    """Sends each request within `take_turn()`. `repeats` is as for `RpcEndpoint.request`."""
+
+    endpoint: RpcEndpoint
+    take_turn: Callable[[], AbstractAsyncContextManager[None]] = nullcontext
+    repeats: int = 0
+    has_multicall: bool = False
+
+    async def request(self, method: str, *parameters: object) -> ParsedResponse:
+        """Send one request, or raise `SourceError`."""
+        async with self.take_turn():
+            return await self.endpoint.request(method, *parameters, repeats=self.repeats)
+
+    async def find_multicall(self) -> bool:
+        """Return whether the chain has Multicall3.
+
+        A failure is raised, because samples without Multicall3 could be of the wrong block.
+        """
+        async with self.take_turn():
+            address = multicall.ADDRESS
+            response = await self.endpoint.request("eth_getCode", address, "latest", repeats=0)
+        if code := response.find_text(("result",)):
+            return multicall.is_genuine(code)
+        raise EndpointError("rpc", "the response to eth_getCode has no result")
+
+    async def read_header(self, number: int) -> Header:
+        """Return a block's header, or raise `SourceError`."""
+        response = await self.request("eth_getBlockByNumber", hex(number), False)
+        if response.find_text(("result", "number")):
+            header = read_header(response)
+            if header.number == number:
+                return header
+        detail = f"the endpoint lacks block {number}; use another endpoint or a shorter window"
+        raise EndpointError("rpc", detail)
+
+    async def call_together(self, calls: Sequence[Call], block: int) -> Outputs | None:
+        """Make calls in one batch, or return None if that block has no Multicall3."""
+        if not self.has_multicall:
+            return None
+        output = await self._call(multicall.ADDRESS, multicall.encode_batch(calls), block)
+        if isinstance(output, SourceError):
+            return dict.fromkeys(calls, output)
+        return None if output == "0x" else multicall.decode_batch(calls, output)
+
+    async def call_singly(self, calls: Sequence[Call], block: int) -> Outputs:
+        """Make each call in a request of its own."""
+        requests = (self._call(call.address, call.encode(), block) for call in calls)
+        return dict(zip(calls, await asyncio.gather(*requests), strict=True))
+
+    async def _call(self, address: str, data: bytes, block: int) -> str | SourceError:
+        try:
+            async with self.take_turn():
+                return await self.endpoint.call(address, data, hex(block), repeats=self.repeats)
+        except SourceError as error:
+            return error.with_traceback(None)

@@ -1,0 +1,162 @@
+"""Read and keep the samples of the pools that have the same window, and so the same blocks."""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from gossip_price.adapters.sources import multicall
+from gossip_price.adapters.sources.chain_head import Header
+from gossip_price.adapters.sources.contract_calls import Call, Outputs, read_words
+from gossip_price.adapters.sources.pools.block_times import BlockTimes
+from gossip_price.adapters.sources.pools.kinds import Layout
+from gossip_price.adapters.sources.pools.reader import Reader
+from gossip_price.adapters.sources.rpc_endpoint import RevertError, gather_in_order
+from gossip_price.markets.chain_markets import Pool
+from gossip_price.pricing.pool_median import Period, PoolState, choose_block
+from gossip_price.pricing.quotes import SourceError
+
+_HASH: Final = re.compile(r"0x[0-9a-fA-F]{64}")
+_TIME: Final = Call(multicall.ADDRESS, "getCurrentBlockTimestamp()")
+#: The reasons of a request that the endpoint has answered with an error other than throttling.
+_DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
+_REMEDIES: Final = "use another endpoint or a shorter window"
+
+Failures = dict[Pool, SourceError]
+
+
+class _Sample(NamedTuple):
+    """The number of a period's sampled block, and the period's last block."""
+
+    number: int
+    last: Header
+
+
+class Window:
+    """A cache of samples. Each is filed under its block, so a restart changes no price."""
+
+    def __init__(self) -> None:
+        self._times = BlockTimes()
+        self._states: dict[_Sample, dict[Pool, PoolState]] = {}
+
+    def forget(self, before_s: int, head: Header) -> None:
+        """Drop what the periods that start at `before_s` or later do not need."""
+        self._times.forget(before_s, head)
+        self._states = {
+            sample: states for sample, states in self._states.items() if sample.last in self._times
+        }
+
+    def list_states(
+        self, pools: Sequence[Pool], periods: Sequence[Period], head: Header
+    ) -> dict[Pool, list[PoolState]]:
+        """Return each pool's states in those of the periods that have been read."""
+        samples = []
+        for period in periods:
+            first, last = (self._times.get(time_s, head) for time_s in period)
+            if first is not None and last is not None and _HASH.fullmatch(last.hash):
+                samples.append(self._states.get(_choose_sample(first, last), {}))
+        return {pool: [states[pool] for states in samples if pool in states] for pool in pools}
+
+    async def read_at_once(
+        self, layouts: Mapping[Pool, Layout], periods: Sequence[Period], head: Header, rpc: Reader
+    ) -> Failures:
+        """Read the missing samples concurrently, and return each pool's newest failure."""
+        limits = [periods[0].start_s, *(period.end_s for period in periods)]
+        try:
+            if limits[0] < head.time_s:
+                await self._times.enclose(limits[0], head, rpc.read_header)
+            # Adjacent periods share a limit, for which they must not both search.
+            await gather_in_order(*(self._times.find(at, head, rpc.read_header) for at in limits))
+        except SourceError as error:
+            return dict.fromkeys(layouts, error)
+        failures: Failures = {}
+        reads = (self._read_period(layouts, period, head, rpc) for period in periods)
+        for failed in await asyncio.gather(*reads):
+            failures |= failed
+        return failures
+
+    async def read_in_turn(
+        self, layouts: Mapping[Pool, Layout], periods: Sequence[Period], head: Header, rpc: Reader
+    ) -> Failures:
+        """Read each pool's missing samples from the newest back, until one fails.
+
+        Older samples are of no use without it, and an endpoint or a new pool would lack them too.
+        """
+        failures: Failures = {}
+        for period in reversed(periods):
+            if rest := {pool: layouts[pool] for pool in layouts if pool not in failures}:
+                failures |= await self._read_period(rest, period, head, rpc)
+        return failures
+
+    async def _read_period(
+        self, layouts: Mapping[Pool, Layout], period: Period, head: Header, rpc: Reader
+    ) -> Failures:
+        try:
+            last = await self._times.find(period.end_s, head, rpc.read_header)
+            first = await self._times.find(period.start_s, head, rpc.read_header)
+            if not _HASH.fullmatch(last.hash):
+                raise SourceError("rpc", f"block {last.number} has no hash; use another endpoint")
+        except SourceError as error:
+            return dict.fromkeys(layouts, error)
+        sample = _choose_sample(first, last)
+        states = self._states.setdefault(sample, {})
+        missing = [pool for pool in layouts if pool not in states]
+        if not missing:
+            return {}
+
+        calls = list(dict.fromkeys(call for pool in missing for call in layouts[pool].calls))
+        try:
+            outputs = await _call_sample(calls, sample, head, rpc)
+        except SourceError as error:
+            return dict.fromkeys(missing, error)
+        failures = {}
+        for pool in missing:
+            try:
+                _check_outputs(layouts[pool].calls, outputs, sample, head)
+                states[pool] = layouts[pool].read(outputs)
+            except SourceError as error:
+                failures[pool] = error.with_traceback(None)
+        return failures
+
+
+def _choose_sample(first: Header, last: Header) -> _Sample:
+    return _Sample(choose_block(first.number, last.number, int(last.hash, 16)), last)
+
+
+async def _call_sample(
+    calls: Sequence[Call], sample: _Sample, head: Header, rpc: Reader
+) -> Outputs:
+    """Make calls at a sample's block. With Multicall3, check that they saw no later state."""
+    once = replace(rpc, repeats=0)  # state that is gone does not return
+    outputs = await once.call_together([_TIME, *calls], sample.number)
+    if outputs is None:
+        return await once.call_singly(calls, sample.number)
+    if isinstance(outputs[_TIME], str):
+        limit_s = sample.last.time_s
+        if head == sample.last and head.number != sample.number:
+            # The latest state is still from this period, so it would meet that limit.
+            limit_s = (await rpc.read_header(sample.number)).time_s
+        if read_words(_TIME, outputs)[0] > limit_s:
+            detail = f"the endpoint returned a later state for block {sample.number}; {_REMEDIES}"
+            raise SourceError("rpc", detail)
+    return outputs
+
+
+def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, head: Header) -> None:
+    """Raise `SourceError` if the endpoint lacks a sample's state, or the pool did not exist."""
+    block = f"block {sample.number}, which is at least {head.time_s - sample.last.time_s} s old"
+    for call in calls:
+        output = outputs[call]
+        if output == "0x":
+            detail = f"the pool did not exist at {block}; wait until it is older than the window"
+            if _TIME not in outputs:  # some endpoints report missing state in the same way
+                detail += f", and if it is, {_REMEDIES}"
+            raise SourceError("rpc", detail)
+        if not isinstance(output, str | RevertError):
+            if output.reason not in _DECLINED:
+                raise SourceError(output.reason, output.detail)
+            detail = f"the endpoint lacks the state of {block}; {_REMEDIES} ({output.detail})"
+            raise SourceError(output.reason, detail)

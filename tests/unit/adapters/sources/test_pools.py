@@ -1,0 +1,172 @@
+"""Single faults of `pool` markets, on an imitated chain and a simulated clock."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from contextlib import aclosing
+
+import httpx
+import pytest
+
+from gossip_price.adapters.sources import multicall, observer
+from gossip_price.markets.source_mapping import format_source, parse_source
+from support.sources import rpc_provider
+from support.sources.pool_chain import (
+    BASE,
+    LIQUIDITY,
+    Chain,
+    PoolProvider,
+    make_market,
+    make_source,
+    run_members,
+)
+from support.sources.preset_world import START_S, Member
+from support.sources.price_observer import ONE, make_observer
+from support.sources.rpc_provider import CODE, CallError
+from support.sources.simulated_loop import simulate
+
+PAIR = "P0-USDC"
+V4 = {"fee": 500, "tickSpacing": 10}
+with_and_without_multicall = pytest.mark.parametrize("code", [CODE, b""], ids=["batch", "singly"])
+
+
+@pytest.fixture
+def chain():
+    return Chain(random.Random(0), "2 s", 8_000)  # noqa: S311  # seeded
+
+
+def observe(provider, end_s=1, markets=None, interval_s=60):
+    """Return a member's result in each round."""
+    (member,) = run_members(provider, markets or [make_market()], interval_s, end_s)
+    return {at: seen.results["chain", PAIR] for at, seen in member.rounds.items()}
+
+
+def test_configuration_round_trips():
+    source = parse_source(make_source([make_market(0), make_market(1, window="3m", v4=V4)]))
+    assert parse_source(format_source(source)) == source
+
+
+def test_v4_pool_has_the_id_that_uniswap_shows():
+    usdc = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+    source = parse_source(make_source([make_market(base=usdc, quote=f"0x{0:040}", v4=V4)]))
+    pool_id = "0x21c67e77068de97969ba93d4aab21826d33ca12bb9f565d8496e8fda8a82ca27"
+    assert source.find_origin(PAIR) == f"1:{pool_id}"
+
+
+@with_and_without_multicall
+def test_new_pool_is_named_and_stops_no_other_pool(chain, code):
+    created = chain.find_block(-100)
+    chain.state = lambda pool, block: (4, LIQUIDITY) if pool or block >= created else None
+    markets = [make_market(0), make_market(1)]
+    (member,) = run_members(PoolProvider(chain=chain, code=code), markets, 60, 661)
+    assert "the pool did not exist at block" in member.rounds[0].results["chain", PAIR].detail
+    assert all(seen.prices["P1-USDC"] == 4 * ONE for seen in member.rounds.values())
+    assert member.rounds[660].prices[PAIR] == 4 * ONE
+
+
+@with_and_without_multicall
+def test_reserves_of_another_shape_are_not_taken_for_missing_state(chain, code):
+    chain.get_reserves = lambda _pool, _block: (LIQUIDITY, LIQUIDITY, 300)
+    detail = observe(PoolProvider(chain=chain, code=code))[0].detail
+    assert detail.startswith("getReserves() at")
+    assert "window" not in detail
+
+
+def test_failed_probe_is_not_taken_for_a_missing_function(chain):
+    def fail_stable(method, params, _time_s):
+        if method == "eth_call" and params[0]["data"] == "0x22be3de1":
+            raise CallError("header not found")
+
+    result = observe(PoolProvider(chain=chain, code=b"", intercept=fail_stable))[0]
+    assert "header not found" in result.detail
+
+
+def test_failed_search_for_multicall_does_not_admit_the_latest_state(chain):
+    def fail_code(method, _params, time_s):
+        if method == "eth_getCode" and time_s < 90:
+            raise CallError("internal error")
+
+    provider = PoolProvider(chain=chain, kept=1, pruned="latest", intercept=fail_code)
+    results = observe(provider, 121)
+    assert "internal error" in results[60].detail
+    assert "returned a later state" in results[120].detail
+
+
+def test_samples_of_another_chain_are_not_kept(chain):
+    provider = PoolProvider(chain=chain)
+    other = Chain(random.Random(1), "12 s", 400)  # noqa: S311  # seeded
+
+    def execute(method, params, unix_s):
+        is_wrong = 70 < unix_s - START_S < 230
+        provider.chain = other if is_wrong else chain
+        result = PoolProvider._execute(provider, method, params, unix_s)
+        return "0x2" if is_wrong and method == "eth_chainId" else result
+
+    provider._execute = execute
+    results = observe(provider, 241)
+    assert results[120].reason == "wrong_chain"
+    assert round(results[240].price * ONE) == chain.compute_median(240)
+    assert not [at for at, method in provider.log if method == "eth_call" and 71 < at < 230]
+
+
+def test_missing_state_is_requested_once_in_a_round_and_seldom_between(chain):
+    provider = PoolProvider(chain=chain, kept=1)
+    observe(provider, 1_201, interval_s=600)
+    assert [method for at, method in provider.log if 600 < at < 619].count("eth_call") <= 9 + 1
+    assert len([at for at, _ in provider.log if 605 < at < 1_200]) < 90
+
+
+def test_throttled_endpoint_still_shows_that_it_lacks_state(chain):
+    results = observe(PoolProvider(chain=chain, kept=128, per_second=3), 121, interval_s=15)
+    assert results[15].reason == "rate_limit"
+    assert "of 9 samples have been read" in results[15].detail
+    assert "lacks the state of block" in results[90].detail
+
+
+def test_long_rounds_read_only_their_own_windows(chain):
+    provider = PoolProvider(chain=chain)
+    results = observe(provider, 7_201, interval_s=3_600)
+    assert round(results[7_200].price * ONE) == chain.compute_median(7_200)
+    assert not [at for at, _ in provider.log if 3_605 < at < 6_500]
+
+
+def test_short_rounds_get_a_price_from_a_distant_endpoint(chain):
+    options = {"latency_s": (0.6, 0.7)}
+    (member,) = run_members(PoolProvider(chain=chain), [make_market()], 1, 240, **options)
+    for round_s in range(90, 240):
+        assert member.rounds[round_s].prices[PAIR] == chain.compute_median(round_s)
+
+
+def test_young_chain_is_named():
+    chain = Chain(random.Random(0), "2 s", 100, from_s=-200)  # noqa: S311  # seeded
+    assert observe(PoolProvider(chain=chain))[0].detail == "the chain is younger than the window"
+
+
+def test_wrong_token_is_named(chain):
+    result = observe(PoolProvider(chain=chain), markets=[make_market(quote=BASE)])[0]
+    assert result.reason == "wrong_pair"
+
+
+@pytest.mark.parametrize("options", [{"kept": 128}, {"per_second": 5}, {"per_second": 2}])
+def test_command_reads_all_samples_and_leaves_no_task(chain, options, monkeypatch):
+    provider = PoolProvider(chain=chain, **options)
+
+    async def respond(request):
+        await asyncio.sleep(0.2)
+        unix_s = START_S + asyncio.get_running_loop().time()
+        (status, body, _), _ = provider.respond(request.content, unix_s)
+        return httpx.Response(status, stream=httpx.ByteStream(body.encode()))
+
+    async def main(_loop):
+        source = parse_source(make_source([make_market(window="3m")]))
+        async with aclosing(make_observer(source, clock=Member([]), sleep=asyncio.sleep)) as node:
+            (seen,) = await node.probe([PAIR], 3)
+            assert len(asyncio.all_tasks()) == 1
+        return seen
+
+    transport = httpx.MockTransport(respond)
+    monkeypatch.setattr(observer, "make_client", lambda *_: httpx.AsyncClient(transport=transport))
+    monkeypatch.setattr(multicall, "CODE_HASHES", [rpc_provider.CODE_HASH])
+    seen = simulate(main)
+    assert seen.price == chain.compute_median(0, 180), seen

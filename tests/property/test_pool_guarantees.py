@@ -131,6 +131,7 @@ def test_pool_without_a_floor_suggests_half_of_the_median_liquidity(seed, floor)
     rng, chain = make_chain(seed, "random", 100)
     depths = [rng.randrange(1, 1_000) * 10**21 for _ in chain.times_s]
     chain.state = lambda _pool, block: (4, depths[block])
+    chain.get_reserves = lambda _pool, block: exact_reserves(4, depths[block])
     market = make_market(minLiquidity=floor)
     if floor is None:
         del market["pool"]["minLiquidity"]

@@ -81,7 +81,7 @@ class Layout(NamedTuple):
         if self.kind is Kind.SOLIDLY_STABLE:
             # The slope of x³y + xy³ = k.
             price *= (3 * base**2 + quote**2) / (base**2 + 3 * quote**2)
-        raw_depth = isqrt(liquidity**2 * raw_quote // raw_base)
+        raw_depth = isqrt(liquidity**2 * price * self.quote_unit // self.base_unit)
         return PoolState(
             price=ARITHMETIC.divide(price.numerator, price.denominator),
             liquidity=liquidity,

@@ -318,9 +318,8 @@ def test_sources_shows_the_kind_tokens_liquidity_and_range(recent_chain, tmp_pat
         assert "2000 to 2100, 9 of 9 count" in shown
         liquidity = re.search(r"liquidity +(\d+), ", shown)
         assert int(liquidity[1]) == pytest.approx(LIQUIDITY, rel=1e-3)
-        if type(pool) is not SolidlyStable:
-            # The liquidity times the square root of either price, in whole tokens.
-            assert re.search("with (44,700,000|45,800,000) quote tokens", shown)
+        # The liquidity times the square root of either price, in whole tokens.
+        assert re.search("with (44,700,000|45,800,000) quote tokens", shown)
 
 
 def test_sources_prints_any_symbol_harmlessly(recent_chain, tmp_path):

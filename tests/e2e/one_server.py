@@ -82,11 +82,11 @@ class Outside:
 
 
 @contextmanager
-def open_outside() -> Iterator[Outside]:
+def open_outside(*anvil_options: str) -> Iterator[Outside]:
     require_compose()
     outside = Outside()
     commands = (
-        (find_anvil(), "--silent", f"--port={outside.chain_port}"),
+        (find_anvil(), "--silent", f"--port={outside.chain_port}", *anvil_options),
         (find_script("gossip-price"), "feed", f"--port={outside.api_port}"),
     )
     with ExitStack() as stack:
@@ -181,10 +181,16 @@ class Server:
 
     def set_up(self, interval_s: int = 5) -> None:
         """Follow the guide from the manifest to a feed with a price."""
+        self.create(self.outside.read_manifest(interval_s))
+        self.deploy("ETH-USD")
+
+    def create(self, manifest: str) -> None:
         self.avoid_defaults()
-        (self.home / "manifest.yaml").write_text(self.outside.read_manifest(interval_s))
+        (self.home / "manifest.yaml").write_text(manifest)
         created = self.follow("Set up the server", "trusted hash")
         self.trusted_hash = find_value("trusted hash", created)
+
+    def deploy(self, pair: str) -> None:
         self.wait_for_status("\nhealthy")
         wallet = self.follow(
             "Deploy the feed", "chain ID", "address", typed=f"{self.outside.rpc}\n"
@@ -192,7 +198,7 @@ class Server:
         self.wallet = find_value("address", wallet)
         self.outside.fund(self.wallet, FUNDS)
         deployed = self.follow("Deploy the feed", "PriceNetwork", "8 decimals", number=1)
-        self.feed = find_value("ETH-USD", deployed)
+        self.feed = find_value(pair, deployed)
         eventually("the feed has a price", self.read_feed)
 
     def push_every_round(self) -> None:

@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from decimal import Decimal
 from pathlib import Path
 from typing import Final
 
 from support import manual
-from support.localnet.live_network import DEADLINE_S, make_environment
+from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment
 
 HOST: Final = "guides/host.md"
 JOINT: Final = "run/organisations.md"
@@ -101,6 +105,31 @@ class Organisation:
         for other in others:
             if other is not self:
                 shutil.copyfile(self.directory / name, other.directory / (save_as or name))
+
+
+@contextmanager
+def serve_network(user: Organisation, page: str) -> Iterator[Callable[[str], Decimal]]:
+    """Follow a page's "Run the network", and yield a function that waits for a pair's price."""
+    port = find_free_ports(5)
+    output = user.parent / "up.out"
+
+    def wait_for_price(pair: str) -> Decimal:
+        command = read_block(page, "Run the network", 1, {"8081": str(port + 1), "ACME-USD": pair})
+        end_s = time.monotonic() + DEADLINE_S
+        while True:
+            code, text = user.attempt(command)
+            if code == 0:
+                return Decimal(json.loads(text)["prices"][0]["price"])
+            assert time.monotonic() < end_s, f"{text}\n{output.read_text()}"
+            time.sleep(0.5)
+
+    command = read_block(page, "Run the network").strip()
+    network = user.start(f"exec {command} --port {port}", output)
+    try:
+        yield wait_for_price
+    finally:
+        network.terminate()
+        network.wait(DEADLINE_S)
 
 
 def run_everywhere(organisations: Sequence[Organisation], block: str) -> list[str]:

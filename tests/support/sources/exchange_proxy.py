@@ -21,7 +21,13 @@ _NAMES = {venue.host: name for name, venue in wire_formats.VENUES.items()}
 
 class _Exchange(BaseHTTPRequestHandler):
     def do_GET(self):
-        status, body = self.server.respond(self.headers["Host"], unquote(self.path))
+        self._send(*self.server.respond(self.headers["Host"], unquote(self.path)))
+
+    def do_POST(self):
+        content = self.rfile.read(int(self.headers["Content-Length"]))
+        self._send(200, json.dumps(self.server.apis[self.headers["Host"]](content)))
+
+    def _send(self, status, body):
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -47,7 +53,8 @@ class _Exchange(BaseHTTPRequestHandler):
 def serve_exchanges(directory, prices, apis):
     """Yield the GP_* variables of a proxy whose exchanges have `prices`, by coin.
 
-    `apis` has a function for each further host, which returns its JSON response.
+    `apis` has a function for each further host, which returns its JSON response. It takes the
+    body of a POST request.
     """
 
     def respond(host, target):
@@ -64,6 +71,7 @@ def serve_exchanges(directory, prices, apis):
     certificate = make_certificate(directory, hosts)
     with ThreadingHTTPServer(("127.0.0.1", 0), _Exchange) as server:
         server.hosts = hosts
+        server.apis = apis
         server.respond = respond
         server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         server.tls.load_cert_chain(certificate)

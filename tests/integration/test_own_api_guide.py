@@ -1,20 +1,18 @@
-"""docs/guides/own-token.md, with real nodes and presets. A proxy imitates the exchanges and API."""
+"""docs/guides/own-api.md, with real nodes and presets. A proxy imitates the exchanges and API."""
 
 from __future__ import annotations
 
 import json
-import time
 from datetime import UTC, datetime
 from decimal import Decimal
 
 import pytest
 
-from support.localnet.guide import Organisation
-from support.localnet.live_network import DEADLINE_S, find_free_ports
+from support.localnet.guide import Organisation, serve_network
 from support.manual import read_block
 from support.sources.exchange_proxy import serve_exchanges
 
-GUIDE = "guides/own-token.md"
+GUIDE = "guides/own-api.md"
 #: The exchanges list another token with the same symbol.
 MARKET = {"BTC": 104_000, "ETH": 3_000, "ACME": 55}
 
@@ -46,33 +44,15 @@ def user(tmp_path):
         yield user
 
 
-def wait_for_price(user, port, pair, output):
-    command = read_block(GUIDE, "Run the network", 1, {"8081": str(port), "ACME-USD": pair})
-    end_s = time.monotonic() + DEADLINE_S
-    while True:
-        code, text = user.attempt(command)
-        if code == 0:
-            return Decimal(json.loads(text)["prices"][0]["price"])
-        assert time.monotonic() < end_s, f"{text}\n{output.read_text()}"
-        time.sleep(0.5)
-
-
 @pytest.mark.slow
-def test_token_is_stored_beside_two_pairs_from_exchanges(user, tmp_path):
+def test_token_is_stored_beside_two_pairs_from_exchanges(user):
     lines = user.run(read_block(GUIDE, "Check the price")).splitlines()
     shown = read_block(GUIDE, "Check the price", language="text").splitlines()
     assert [line for line in lines if line[:1].strip()] == [line for line in shown if line != "…"]
 
-    port = find_free_ports(5)
-    output = tmp_path / "up.out"
-    command = read_block(GUIDE, "Run the network").strip()
-    network = user.start(f"exec {command} --port {port}", output)
-    try:
+    with serve_network(user, GUIDE) as wait_for_price:
         for pair, price in {"ACME-USD": "0.4217", "BTC-USD": 104_000, "ETH-USD": 3_000}.items():
-            assert wait_for_price(user, port + 1, pair, output) == Decimal(price)
-    finally:
-        network.terminate()
-        network.wait(DEADLINE_S)
+            assert wait_for_price(pair) == Decimal(price)
 
 
 @pytest.mark.slow

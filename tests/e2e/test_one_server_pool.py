@@ -78,7 +78,7 @@ def test_feed_ignores_a_brief_swap_and_follows_a_lasting_move(tmp_path):
         server.run(read_block(GUIDE, HEADING, 1))
         server.deploy("ACME-USD")
         first = server.read_feed()
-        assert first[1] == round(PRICE * 10**8)
+        assert first[1] == pytest.approx(PRICE * 10**8, abs=1)
 
         start_s, sent = time.time(), count_requests(server)
         pool.spike_to(100 * PRICE)

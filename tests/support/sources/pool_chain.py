@@ -154,10 +154,13 @@ class PoolProvider(Provider):
         return b"".join(word.to_bytes(32) for word in words)
 
 
-def run_members(provider, markets, interval_s, end_s, *, starts_s=(0,), seed=0, **options):
+def run_members(
+    provider, markets, interval_s, end_s, *, starts_s=(0,), seed=0, settings=None, **options
+):
     """Run a member from each of `starts_s` on one endpoint, and return the members."""
     world = World(None, interval_s, seed=seed, **options)
     world.providers["chain"] = provider
-    members = [Member([make_source(markets)], ((at, math.inf),)) for at in starts_s]
+    source = make_source(markets) | (settings or {})
+    members = [Member([source], ((at, math.inf),)) for at in starts_s]
     world.run(members, [market["pair"] for market in markets], end_s)
     return members

@@ -71,9 +71,10 @@ class Throttle:
         """Return the seconds that remain of a pause that the source has asked for."""
         return max(0, self._paused_until_ms - self._clock.now().mono_ms) / 1_000
 
-    def is_slowed(self) -> bool:
-        """Return whether the source has throttled a request in the last hour or more."""
-        return self._get_slowdown() > 1
+    def has_just_refused(self) -> bool:
+        """Return whether the source has throttled a request within the last minute."""
+        age_ms = self._clock.now().mono_ms - self._slowed_ms
+        return self._slowdown > 1 and age_ms <= WINDOW_S_MAX * 1_000
 
     def get_latency_s(self) -> float:
         """Return the usual latency, or 0 if the only response also had to open the connection."""
@@ -135,10 +136,11 @@ class Throttle:
         """Reset the backoff."""
         self._refusals = self._backoff_s = 0
 
-    def record_failure(self, error: SourceError) -> SourceError:
+    def record_failure(self, error: SourceError, *, is_paced: bool = False) -> SourceError:
         """Pause if the error asks for it, and return the error to report.
 
-        Exchanges extend their bans for clients that keep sending requests.
+        Exchanges extend their bans for clients that keep sending requests. A request that
+        `is_paced` has a backoff of its own, so its refusal does not lengthen the rounds' pauses.
         """
         now = self._clock.now()
         pause_s: float = error.retry_after_s
@@ -146,7 +148,7 @@ class Throttle:
         if error.reason in REFUSALS and not self.get_pause_s():
             self._slowdown = min(2 * self._slowdown, SLOWDOWN_MAX)
             self._slowed_ms = now.mono_ms
-            pause_s = pause_s or self._back_off()
+            pause_s = pause_s or (self.brief_pause_s if is_paced else self._back_off())
         until_ms = now.mono_ms + round(pause_s * 1_000)
         if not pause_s or until_ms < self._paused_until_ms:
             return error

@@ -143,3 +143,9 @@ def test_distant_endpoint_has_time_for_a_repeated_call(endpoint):
 def test_revert_or_rejected_key_is_not_retried(endpoint, reply, reason):
     endpoint.errors["observe(uint32[])"] = [reply]
     assert endpoint.observe() == [{reason}]
+
+
+def test_pool_with_unsorted_tokens_gives_no_reciprocal(endpoint, monkeypatch):
+    monkeypatch.setitem(WORDS, "token0()", [2])
+    monkeypatch.setitem(WORDS, "token1()", [1])
+    assert endpoint.observe() == [{"wrong_pair"}]

@@ -9,6 +9,7 @@ from contextlib import aclosing
 import httpx
 import pytest
 
+from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
 from gossip_price.adapters.sources import multicall, observer
 from gossip_price.markets.source_mapping import format_source, parse_source
 from support.sources import rpc_provider
@@ -27,6 +28,7 @@ from support.sources.rpc_provider import CODE, CallError
 from support.sources.simulated_loop import simulate
 
 PAIR = "P0-USDC"
+RATE = rpc_provider.make_market(0, "R-ETH")
 V4 = {"fee": 500, "tickSpacing": 10}
 with_and_without_multicall = pytest.mark.parametrize("code", [CODE, b""], ids=["batch", "singly"])
 
@@ -110,10 +112,10 @@ def test_samples_of_another_chain_are_not_kept(chain):
     assert not [at for at, method in provider.log if method == "eth_call" and 71 < at < 230]
 
 
-def test_missing_state_is_requested_once_in_a_round_and_seldom_between(chain):
+def test_missing_state_costs_few_requests(chain):
     provider = PoolProvider(chain=chain, kept=1)
     observe(provider, 1_201, interval_s=600)
-    assert [method for at, method in provider.log if 600 < at < 619].count("eth_call") <= 9 + 1
+    assert [method for at, method in provider.log if 600 < at < 619].count("eth_call") <= 9 + 2
     assert len([at for at, _ in provider.log if 605 < at < 1_200]) < 90
 
 
@@ -136,6 +138,57 @@ def test_short_rounds_get_a_price_from_a_distant_endpoint(chain):
     (member,) = run_members(PoolProvider(chain=chain), [make_market()], 1, 240, **options)
     for round_s in range(90, 240):
         assert member.rounds[round_s].prices[PAIR] == chain.compute_median(round_s)
+
+
+def test_polled_source_reads_only_the_windows_of_its_polls(chain):
+    provider = PoolProvider(chain=chain)
+    settings = {"pollInterval": "1h", "maxAge": "2h"}
+    (member,) = run_members(provider, [make_market()], 60, 3_601, settings=settings)
+    assert member.rounds[3_600].prices[PAIR] == chain.compute_median(3_600)
+    assert not [at for at, _ in provider.log if 5 < at < 2_900]
+    assert len([at for at, _ in provider.log if at >= 3_600]) == 2
+
+
+def test_one_refusal_does_not_stop_pools_that_need_the_rounds_requests(chain):
+    provider = PoolProvider(chain=chain, code=b"")
+    provider._admit = lambda unix_s: not 100 < unix_s - START_S < 102
+    markets = [make_market(number, window="3m") for number in range(16)]
+    (member,) = run_members(provider, markets, 60, 600)
+    assert provider.refused
+    assert all(all(member.rounds[at].prices.values()) for at in range(180, 600, 60))
+
+
+@pytest.mark.parametrize("until_s", range(1_100, 1_200, 19))
+def test_refusals_between_rounds_cost_another_market_no_round(chain, until_s):
+    provider = PoolProvider(chain=chain)
+    provider._admit = lambda unix_s: not 620 < unix_s - START_S < until_s
+    (member,) = run_members(provider, [RATE, make_market()], 600, 1_201)
+    assert member.rounds[1_200].prices[RATE["pair"]]
+
+
+def test_another_markets_retry_does_not_wait_for_samples(chain):
+    failures = [CallError("internal error")] * READ_ATTEMPTS
+
+    def fail_rate(method, params, _time_s):
+        if method == "eth_call" and params[0]["to"] == RATE["call"]["address"] and failures:
+            raise failures.pop()
+
+    provider = PoolProvider(chain=chain, intercept=fail_rate, batch_s=4)
+    (member,) = run_members(provider, [RATE, make_market()], 60, 1)
+    assert not failures
+    assert member.rounds[0].prices[RATE["pair"]]
+
+
+def test_first_round_overcomes_passing_errors(chain):
+    failed = set()
+
+    def fail_once(method, params, _time_s):
+        if method == "eth_call" and params[1] not in failed and len(failed) < 4:
+            failed.add(params[1])
+            raise CallError("header not found")
+
+    result = observe(PoolProvider(chain=chain, intercept=fail_once))[0]
+    assert round(result.price * ONE) == chain.compute_median(0)
 
 
 def test_young_chain_is_named():

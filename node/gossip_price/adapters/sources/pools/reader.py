@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from gossip_price.adapters.sources import multicall
 from gossip_price.adapters.sources.chain_head import Header, read_header
 from gossip_price.adapters.sources.contract_calls import Call, Outputs
+from gossip_price.adapters.sources.pools.pacing import Pacer
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.pricing.quotes import SourceError
@@ -17,26 +18,43 @@ from gossip_price.pricing.quotes import SourceError
 
 @dataclass(frozen=True)
 class Reader:
-    """Sends each request within `take_turn()`. `repeats` is as for `RpcEndpoint.request`."""
+    """Sends requests at once, or as `pacer` allows. `repeats` is as for `RpcEndpoint.request`."""
 
     endpoint: RpcEndpoint
-    take_turn: Callable[[], AbstractAsyncContextManager[None]] = nullcontext
+    pacer: Pacer | None = None
     repeats: int = 0
     has_multicall: bool = False
 
+    @property
+    def is_paced(self) -> bool:
+        """Whether this reads between rounds."""
+        return self.pacer is not None
+
+    def without_repeats(self) -> Reader:
+        """Return a reader that sends each request only once."""
+        return replace(self, repeats=0)
+
     async def request(self, method: str, *parameters: object) -> ParsedResponse:
         """Send one request, or raise `SourceError`."""
-        async with self.take_turn():
-            return await self.endpoint.request(method, *parameters, repeats=self.repeats)
+        async with self._take_turn():
+            return await self.endpoint.request(
+                method, *parameters, repeats=self.repeats, is_paced=self.is_paced
+            )
 
     async def find_multicall(self) -> bool:
         """Return whether the chain has Multicall3.
 
         A failure is raised, because samples without Multicall3 could be of the wrong block.
         """
-        async with self.take_turn():
-            address = multicall.ADDRESS
-            response = await self.endpoint.request("eth_getCode", address, "latest", repeats=0)
+        try:
+            # Empty code is a proper result, which must not be requested again.
+            once = self.without_repeats()
+            response = await once.request("eth_getCode", multicall.ADDRESS, "latest")
+        except EndpointError as error:
+            detail = (
+                f"a pool needs eth_getCode, so use another endpoint if this lasts: {error.detail}"
+            )
+            raise EndpointError(error.reason, detail) from None
         if code := response.find_text(("result",)):
             return multicall.is_genuine(code)
         raise EndpointError("rpc", "the response to eth_getCode has no result")
@@ -67,7 +85,12 @@ class Reader:
 
     async def _call(self, address: str, data: bytes, block: int) -> str | SourceError:
         try:
-            async with self.take_turn():
-                return await self.endpoint.call(address, data, hex(block), repeats=self.repeats)
+            async with self._take_turn():
+                return await self.endpoint.call(
+                    address, data, hex(block), repeats=self.repeats, is_paced=self.is_paced
+                )
         except SourceError as error:
             return error.with_traceback(None)
+
+    def _take_turn(self) -> AbstractAsyncContextManager[None]:
+        return nullcontext() if self.pacer is None else self.pacer.take_turn()

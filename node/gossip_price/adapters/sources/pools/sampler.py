@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from math import inf
+from math import ceil, inf
 from typing import Final
 
 from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
@@ -60,7 +60,7 @@ class PoolSampler:
         self._windows = {market.pool.window: Window() for market in chain.markets if market.pool}
         #: The samples that the latest round had of each pool.
         self._states: dict[Pool, list[PoolState]] = {}
-        #: Why the last attempt to read a pool failed, if it did.
+        #: The last lasting failure of each pool that has not been read since.
         self._failures: Failures = {}
         self._retry_s = 0
         self._followed: tuple[Sequence[Pool], Timing] | None = None
@@ -88,17 +88,17 @@ class PoolSampler:
     async def catch_up(
         self, pools: Sequence[Pool], head: Header, round_s: int, *, can_wait: bool
     ) -> dict[Pool, QuoteResult]:
-        """Read the samples that `get_results` has just lacked, and return every pool's result.
+        """Read the samples that `get_results` has lacked, and return every pool's result.
 
-        A burst could cost other markets and members their round. If the endpoint is known to limit
-        requests and the caller `can_wait` for a later round, only a single missing sample is read.
+        A burst could cost other markets and members their round. If the endpoint has just refused
+        a request and the caller `can_wait` for a later round, only a single missing sample is read.
         """
         urgent = pools
-        if can_wait and self._endpoint.throttle.is_slowed():
+        if can_wait and self._endpoint.throttle.has_just_refused():
             urgent = [pool for pool in pools if len(self._states[pool]) == SAMPLES - 1]
         periods = {pool.window: list_periods(pool.window, round_s) for pool in urgent}
         rpc = Reader(self._endpoint, repeats=READ_ATTEMPTS - 1)
-        failures = await self._read(urgent, periods, head, rpc, is_paced=False)
+        failures = await self._read(urgent, periods, head, rpc)
         results = {**failures, **self.get_results(pools, head, round_s)}
         return {pool: results.get(pool) or self._explain_deferred(pool) for pool in pools}
 
@@ -117,8 +117,7 @@ class PoolSampler:
 
     def _explain_deferred(self, pool: Pool) -> SourceError:
         """Return a failure for which the round makes no further attempt."""
-        failure = self._failures.get(pool)
-        if failure is not None and failure.reason not in TRANSIENT:
+        if failure := self._failures.get(pool):
             return SourceError(failure.reason, failure.detail)
         detail = (
             f"{len(self._states[pool])} of {SAMPLES} samples have been read; the endpoint limits"
@@ -140,7 +139,7 @@ class PoolSampler:
             self._task.add_done_callback(_raise_bug)
 
     async def _follow(self, pools: Sequence[Pool], timing: Timing) -> None:
-        rpc = Reader(self._endpoint, Pacer(self._endpoint.throttle, timing, self._clock).take_turn)
+        rpc = Reader(self._endpoint, Pacer(self._endpoint.throttle, timing, self._clock))
         lengths_s = {compute_period_s(pool.window) for pool in pools}
         while True:
             ended_s = self._get_time_s() - _LOOK_AFTER_S
@@ -153,7 +152,7 @@ class PoolSampler:
         self, pools: Sequence[Pool], ended_s: int, timing: Timing, rpc: Reader
     ) -> float:
         """Read the coming rounds' periods up to `ended_s`, and return how soon to try again."""
-        round_s = (self._get_time_s() // timing.interval_s + 1) * timing.interval_s
+        round_s = self._find_next_round(timing.interval_s)
         wanted = _list_wanted(pools, round_s, ended_s)
         if not wanted:
             return inf
@@ -170,13 +169,20 @@ class PoolSampler:
                 check_chain_id(self._chain, await rpc.request("eth_chainId"))
         except SourceError:
             return self._back_off()  # a round makes the same checks, and reports them
-        failures = await self._read(lacking, closed, head, rpc, is_paced=True)
+        failures = await self._read(lacking, closed, head, rpc)
         if closed != wanted:
             return _RETRY_S_MIN
         if failures:
             return self._back_off()
         self._retry_s = 0
         return inf
+
+    def _find_next_round(self, interval_s: int) -> int:
+        """Return the Unix time of the next round that queries the source."""
+        current_s = self._get_time_s() // interval_s * interval_s
+        poll_interval_s = self._source.poll_interval_s or interval_s
+        poll_s = (current_s // poll_interval_s + 1) * poll_interval_s
+        return ceil(poll_s / interval_s) * interval_s
 
     def _back_off(self) -> int:
         self._retry_s = min(max(_RETRY_S_MIN, 2 * self._retry_s), _RETRY_S_MAX)
@@ -194,8 +200,6 @@ class PoolSampler:
         periods: Mapping[int, Sequence[Period]],
         head: Header,
         rpc: Reader,
-        *,
-        is_paced: bool,
     ) -> Failures:
         """Read the pools' missing samples in the periods of their window."""
         failures: Failures = {}
@@ -212,7 +216,7 @@ class PoolSampler:
             layouts = {pool: self._layouts[pool] for pool in group if pool not in failures}
             if layouts:
                 window = self._windows[window_s]
-                read = window.read_in_turn if is_paced else window.read_at_once
+                read = window.read_in_turn if rpc.is_paced else window.read_at_once
                 failures.update(await read(layouts, periods[window_s], head, rpc))
 
         try:
@@ -225,8 +229,10 @@ class PoolSampler:
             groups = _group_by_window(pools)
             await asyncio.gather(*(read_window(*group) for group in groups.items()))
         for pool in pools:
-            self._failures.pop(pool, None)
-        self._failures |= failures
+            if pool not in failures:
+                self._failures.pop(pool, None)
+            elif failures[pool].reason not in TRANSIENT:
+                self._failures[pool] = failures[pool]
         return failures
 
     def _forget(self, now_s: int, head: Header) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from typing import Final, NamedTuple
 
 from gossip_price.adapters.sources import multicall
@@ -72,11 +71,9 @@ class Window:
             await gather_in_order(*(self._times.find(at, head, rpc.read_header) for at in limits))
         except SourceError as error:
             return dict.fromkeys(layouts, error)
-        failures: Failures = {}
-        reads = (self._read_period(layouts, period, head, rpc) for period in periods)
-        for failed in await asyncio.gather(*reads):
-            failures |= failed
-        return failures
+        await asyncio.gather(*(self._read_period(layouts, one, head, rpc) for one in periods))
+        # This overcomes a passing error, and costs one more request if the error lasts.
+        return await self.read_in_turn(layouts, periods, head, rpc)
 
     async def read_in_turn(
         self, layouts: Mapping[Pool, Layout], periods: Sequence[Period], head: Header, rpc: Reader
@@ -130,7 +127,7 @@ async def _call_sample(
     calls: Sequence[Call], sample: _Sample, head: Header, rpc: Reader
 ) -> Outputs:
     """Make calls at a sample's block. With Multicall3, check that they saw no later state."""
-    once = replace(rpc, repeats=0)  # state that is gone does not return
+    once = rpc.without_repeats()  # missing state would multiply the requests
     outputs = await once.call_together([_TIME, *calls], sample.number)
     if outputs is None:
         return await once.call_singly(calls, sample.number)

@@ -22,7 +22,7 @@ from support.sources.pool_chain import (
     make_source,
     run_members,
 )
-from support.sources.preset_world import START_S, Member
+from support.sources.preset_world import START_S, Member, World
 from support.sources.price_observer import ONE, make_observer
 from support.sources.rpc_provider import CODE, CallError
 from support.sources.simulated_loop import simulate
@@ -189,6 +189,42 @@ def test_first_round_overcomes_passing_errors(chain):
 
     result = observe(PoolProvider(chain=chain, intercept=fail_once))[0]
     assert round(result.price * ONE) == chain.compute_median(0)
+
+
+def test_round_reads_its_newest_sample_itself_after_a_refusal(chain):
+    provider = PoolProvider(chain=chain)
+    provider._admit = lambda unix_s: not 525 < unix_s - START_S < 598
+    result = observe(provider, 601, interval_s=600)[600]
+    assert round(result.price * ONE) == chain.compute_median(600)
+    assert "eth_call" in [method for at, method in provider.log if at >= 600]
+
+
+def test_latest_state_is_refused_while_it_is_still_from_the_samples_period(chain):
+    chain.times_s = [time_s for time_s in chain.times_s if 30 < (START_S + time_s) % 67 < 60]
+    results = observe(PoolProvider(chain=chain, kept=1, pruned="latest"), 1_201)
+    assert all("returned a later state" in result.detail for result in results.values())
+
+
+def test_chain_that_starts_again_from_its_first_block_is_followed(chain):
+    provider = PoolProvider(chain=chain)
+    second = Chain(random.Random(1), "2 s", 1_200, from_s=-700)  # noqa: S311  # seeded
+    provider.intercept = lambda _, __, at: setattr(provider, "chain", second if at > 5 else chain)
+    for round_s, result in observe(provider, 600).items():
+        assert round_s == 0 or round(result.price * ONE) == second.compute_median(round_s)
+
+
+def test_samples_and_headers_outside_the_window_are_dropped(chain):
+    world = World(None, 60)
+    world.providers["chain"] = PoolProvider(chain=chain)
+    sizes = []
+
+    def measure(node):
+        window = node._clients["chain"]._pools._windows[600]
+        sizes.append(len(window._states) + len(window._times._headers))
+
+    world.inspect = measure
+    world.run([Member([make_source([make_market()])])], [PAIR], 3_600)
+    assert 0 < max(sizes) < 60
 
 
 def test_young_chain_is_named():

@@ -149,6 +149,37 @@ def test_polled_source_reads_only_the_windows_of_its_polls(chain):
     assert len([at for at, _ in provider.log if at >= 3_600]) == 2
 
 
+def test_repeated_poll_finds_the_samples_that_a_refusal_has_deferred(chain):
+    provider = PoolProvider(chain=chain, per_second=5)
+    settings = {"pollInterval": "1h", "maxAge": "2h"}
+    (member,) = run_members(provider, [make_market()], 60, 181, settings=settings)
+    assert provider.refused
+    assert member.rounds[180].prices[PAIR]
+
+
+def test_market_that_keeps_failing_does_not_hold_back_the_samples(chain):
+    def fail_rate(method, params, _time_s):
+        if method == "eth_call" and params[0]["to"] == RATE["call"]["address"]:
+            raise CallError("internal error")
+
+    result = observe(PoolProvider(chain=chain, intercept=fail_rate), markets=[RATE, make_market()])
+    assert round(result[0].price * ONE) == chain.compute_median(0)
+
+
+def test_header_without_a_hash_is_requested_again(chain):
+    provider = PoolProvider(chain=chain)
+
+    def execute(method, params, unix_s):
+        result = PoolProvider._execute(provider, method, params, unix_s)
+        is_faulty = method == "eth_getBlockByNumber" and 61 < unix_s - START_S < 170
+        return result | {"hash": None} if is_faulty else result
+
+    provider._execute = execute
+    results = observe(provider, 241)
+    assert "has no hash" in results[120].detail
+    assert round(results[240].price * ONE) == chain.compute_median(240)
+
+
 def test_one_refusal_does_not_stop_pools_that_need_the_rounds_requests(chain):
     provider = PoolProvider(chain=chain, code=b"")
     provider._admit = lambda unix_s: not 100 < unix_s - START_S < 102

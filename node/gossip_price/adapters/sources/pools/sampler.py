@@ -65,9 +65,11 @@ class PoolSampler:
         self._retry_s = 0
         self._followed: tuple[Sequence[Pool], Timing] | None = None
         self._task: asyncio.Task[None] | None = None
+        self._is_closed = False
 
     async def aclose(self) -> None:
         """Stop reading between rounds."""
+        self._is_closed = True
         if self._task is not None:
             self._task.cancel()
             await asyncio.wait([self._task])
@@ -134,7 +136,7 @@ class PoolSampler:
                 return
             self._task.cancel()
         self._followed = pools, timing
-        if pools:
+        if pools and not self._is_closed:
             self._task = asyncio.create_task(self._follow(pools, timing))
             self._task.add_done_callback(_raise_bug)
 
@@ -152,7 +154,7 @@ class PoolSampler:
         self, pools: Sequence[Pool], ended_s: int, timing: Timing, rpc: Reader
     ) -> float:
         """Read the coming rounds' periods up to `ended_s`, and return how soon to try again."""
-        round_s = self._find_next_round(timing.interval_s)
+        round_s = self._find_next_round(pools, timing.interval_s)
         wanted = _list_wanted(pools, round_s, ended_s)
         if not wanted:
             return inf
@@ -177,10 +179,13 @@ class PoolSampler:
         self._retry_s = 0
         return inf
 
-    def _find_next_round(self, interval_s: int) -> int:
-        """Return the Unix time of the next round that queries the source."""
+    def _find_next_round(self, pools: Sequence[Pool], interval_s: int) -> int:
+        """Return the Unix time of the next round that may query the source."""
         current_s = self._get_time_s() // interval_s * interval_s
-        poll_interval_s = self._source.poll_interval_s or interval_s
+        poll_interval_s = self._source.poll_interval_s
+        # A poll that lacked samples is repeated before the next one is due.
+        if not poll_interval_s or any(len(self._states.get(pool, ())) < SAMPLES for pool in pools):
+            return current_s + interval_s
         poll_s = (current_s // poll_interval_s + 1) * poll_interval_s
         return ceil(poll_s / interval_s) * interval_s
 

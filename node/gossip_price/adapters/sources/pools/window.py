@@ -95,6 +95,7 @@ class Window:
             last = await self._times.find(period.end_s, head, rpc.read_header)
             first = await self._times.find(period.start_s, head, rpc.read_header)
             if not _HASH.fullmatch(last.hash):
+                self._times.discard(last)
                 raise SourceError("rpc", f"block {last.number} has no hash; use another endpoint")
         except SourceError as error:
             return dict.fromkeys(layouts, error)

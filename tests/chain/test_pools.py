@@ -13,6 +13,7 @@ import yaml
 from chain import pools
 from chain.pools import LIQUIDITY, NATIVE, SolidlyStable, UniswapV2, UniswapV3, UniswapV4
 from chain.programs import start_anvil
+from gossip_price.adapters.sources.rpc_endpoint import RpcEndpoint
 from gossip_price.markets.source_mapping import parse_source
 from support.evm.evm_rpc import RpcError
 from support.localnet.live_network import run_command
@@ -210,6 +211,22 @@ async def test_wrong_settings_give_no_price_and_spare_the_other_pools(exchange):
     for seen, (_, reason, explanation) in zip(wrong, mistakes, strict=True):
         assert (seen.price, seen.reason) == (0, reason), seen
         assert explanation in seen.detail
+
+
+async def test_endpoint_that_answers_with_its_latest_state_gives_no_price(exchange, monkeypatch):
+    request = RpcEndpoint.request
+
+    async def ignore_block(endpoint, method, *parameters, **options):
+        if method == "eth_call":
+            parameters = parameters[0], "latest"
+        return await request(endpoint, method, *parameters, **options)
+
+    monkeypatch.setattr(RpcEndpoint, "request", ignore_block)
+    pool = exchange.pools[UniswapV2, True]
+    pool.move_to(100 * pool.price)
+    seen = await observe(exchange.chain, pool.to_market())
+    assert seen.price == 0
+    assert "returned a later state" in seen.detail
 
 
 async def test_reserves_alone_give_no_price(exchange):

@@ -198,7 +198,7 @@ def test_endpoint_without_past_state_gives_no_wrong_quote_and_names_the_remedies
     seed, blocks, pruned
 ):
     rng, chain = make_chain(seed, blocks, 900)
-    code = rpc_provider.CODE if pruned == "latest" else choose_code(rng)
+    code = [rpc_provider.CODE, b""][seed % 2]
     provider = PoolProvider(chain=chain, code=code, kept=rng.choice([1, 3]), pruned=pruned)
     (member,) = run_members(provider, [make_market()], 60, 900, seed=seed)
     for round_s, seen in member.rounds.items():

@@ -109,6 +109,8 @@ class PoolProvider(Provider):
     #: How many blocks have their state, and how the others fail: one of `PRUNED`, or "latest".
     kept: float = math.inf
     pruned: str = "geth"
+    #: Whether a call without an address works. The only such call asks for the time.
+    runs_code: bool = True
     #: Takes a request's method, its parameters and the time, and may raise `CallError`.
     intercept: object = lambda _method, _params, _time_s: None
     #: The time and the method of each accepted request.
@@ -133,6 +135,10 @@ class PoolProvider(Provider):
                 if self.pruned != "latest":
                     raise CallError(PRUNED[self.pruned])
                 block = head
+            if "to" not in params[0]:
+                if not self.runs_code:
+                    raise CallError("missing field `to`")
+                return f"0x{START_S + self.chain.times_s[block]:064x}"
             params = [params[0], hex(block)]
         return super()._execute(method, params, unix_s)
 

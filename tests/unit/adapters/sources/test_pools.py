@@ -90,6 +90,7 @@ def test_failed_search_for_multicall_does_not_admit_the_latest_state(chain):
             raise CallError("internal error")
 
     provider = PoolProvider(chain=chain, kept=1, pruned="latest", intercept=fail_code)
+    provider.runs_code = False
     results = observe(provider, 121)
     assert "internal error" in results[60].detail
     assert "returned a later state" in results[120].detail
@@ -230,9 +231,10 @@ def test_round_reads_its_newest_sample_itself_after_a_refusal(chain):
     assert "eth_call" in [method for at, method in provider.log if at >= 600]
 
 
-def test_latest_state_is_refused_while_it_is_still_from_the_samples_period(chain):
+@with_and_without_multicall
+def test_latest_state_is_refused_while_it_is_still_from_the_samples_period(chain, code):
     chain.times_s = [time_s for time_s in chain.times_s if 30 < (START_S + time_s) % 67 < 60]
-    results = observe(PoolProvider(chain=chain, kept=1, pruned="latest"), 1_201)
+    results = observe(PoolProvider(chain=chain, code=code, kept=1, pruned="latest"), 1_201)
     assert all("returned a later state" in result.detail for result in results.values())
 
 
@@ -256,6 +258,11 @@ def test_samples_and_headers_outside_the_window_are_dropped(chain):
     world.inspect = measure
     world.run([Member([make_source([make_market()])])], [PAIR], 3_600)
     assert 0 < max(sizes) < 60
+
+
+def test_endpoint_that_needs_an_address_for_each_call_gives_a_price(chain):
+    result = observe(PoolProvider(chain=chain, code=b"", runs_code=False), 121)[120]
+    assert round(result.price * ONE) == chain.compute_median(120)
 
 
 def test_young_chain_is_named():

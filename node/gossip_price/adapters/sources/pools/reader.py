@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass, replace
+from typing import Final
 
 from gossip_price.adapters.sources import multicall
 from gossip_price.adapters.sources.chain_head import Header, read_header
@@ -14,6 +16,10 @@ from gossip_price.adapters.sources.pools.pacing import Pacer
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.pricing.quotes import SourceError
+
+#: Creation code that returns the block's time: TIMESTAMP, stored at 0, and a RETURN of that word.
+_TIME_CODE: Final = "0x4260005260206000f3"
+_WORD: Final = re.compile(r"0x[0-9a-fA-F]{64}")
 
 
 @dataclass(frozen=True)
@@ -44,7 +50,7 @@ class Reader:
     async def find_multicall(self) -> bool:
         """Return whether the chain has Multicall3.
 
-        A failure is raised, because samples without Multicall3 could be of the wrong block.
+        A failure is raised, because not every endpoint can check a sample's time without it.
         """
         try:
             # Empty code is a proper result, which must not be requested again.
@@ -68,6 +74,18 @@ class Reader:
                 return header
         detail = f"the endpoint lacks block {number}; use another endpoint or a shorter window"
         raise EndpointError("rpc", detail)
+
+    async def read_state_time(self, block: int) -> int | None:
+        """Return the Unix time that calls at a block see, or None if the endpoint does not say.
+
+        This needs no contract, but an endpoint need not support a call without an address.
+        """
+        try:
+            response = await self.request("eth_call", {"data": _TIME_CODE}, hex(block))
+        except SourceError:
+            return None
+        output = response.find_text(("result",))
+        return int(output, 16) if _WORD.fullmatch(output) else None
 
     async def call_together(self, calls: Sequence[Call], block: int) -> Outputs | None:
         """Make calls in one batch, or return None if that block has no Multicall3."""

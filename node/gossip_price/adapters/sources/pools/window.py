@@ -127,17 +127,21 @@ def _choose_sample(first: Header, last: Header) -> _Sample:
 async def _call_sample(
     calls: Sequence[Call], sample: _Sample, head: Header, rpc: Reader
 ) -> Outputs:
-    """Make calls at a sample's block. With Multicall3, check that they saw no later state."""
+    """Make calls at a sample's block, and check that they saw no later state."""
     once = rpc.without_repeats()  # missing state would multiply the requests
     outputs = await once.call_together([_TIME, *calls], sample.number)
     if outputs is None:
-        return await once.call_singly(calls, sample.number)
-    if isinstance(outputs[_TIME], str):
+        time_s, outputs = await asyncio.gather(
+            once.read_state_time(sample.number), once.call_singly(calls, sample.number)
+        )
+    else:
+        time_s = read_words(_TIME, outputs)[0] if isinstance(outputs[_TIME], str) else None
+    if time_s is not None:
         limit_s = sample.last.time_s
         if head == sample.last and head.number != sample.number:
             # The latest state is still from this period, so it would meet that limit.
             limit_s = (await rpc.read_header(sample.number)).time_s
-        if read_words(_TIME, outputs)[0] > limit_s:
+        if time_s > limit_s:
             detail = f"the endpoint returned a later state for block {sample.number}; {_REMEDIES}"
             raise SourceError("rpc", detail)
     return outputs

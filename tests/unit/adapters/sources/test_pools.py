@@ -265,6 +265,16 @@ def test_endpoint_that_needs_an_address_for_each_call_gives_a_price(chain):
     assert round(result.price * ONE) == chain.compute_median(120)
 
 
+def test_throttled_request_for_the_time_does_not_admit_the_latest_state(chain):
+    def throttle(method, params, _time_s):
+        if method == "eth_call" and "to" not in params[0]:
+            raise CallError("rate limit exceeded")
+
+    provider = PoolProvider(chain=chain, code=b"", kept=1, pruned="latest", intercept=throttle)
+    (member,) = run_members(provider, [make_market()], 60, 901)
+    assert not any(seen.prices[PAIR] for seen in member.rounds.values())
+
+
 def test_young_chain_is_named():
     chain = Chain(random.Random(0), "2 s", 100, from_s=-200)  # noqa: S311  # seeded
     assert observe(PoolProvider(chain=chain))[0].detail == "the chain is younger than the window"

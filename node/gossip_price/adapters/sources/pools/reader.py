@@ -17,6 +17,8 @@ from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.pricing.quotes import SourceError
 
+#: The reasons of a request that the endpoint has answered with an error other than throttling.
+DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
 #: Creation code that returns the block's time: TIMESTAMP, stored at 0, and a RETURN of that word.
 _TIME_CODE: Final = "0x4260005260206000f3"
 _WORD: Final = re.compile(r"0x[0-9a-fA-F]{64}")
@@ -78,12 +80,15 @@ class Reader:
     async def read_state_time(self, block: int) -> int | None:
         """Return the Unix time that calls at a block see, or None if the endpoint does not say.
 
-        This needs no contract, but an endpoint need not support a call without an address.
+        This needs no contract, but an endpoint need not support a call without an address. If
+        it has not answered, or has throttled the request, this raises `SourceError`.
         """
         try:
             response = await self.request("eth_call", {"data": _TIME_CODE}, hex(block))
-        except SourceError:
-            return None
+        except SourceError as error:
+            if error.reason in DECLINED:
+                return None
+            raise
         output = response.find_text(("result",))
         return int(output, 16) if _WORD.fullmatch(output) else None
 

@@ -12,7 +12,7 @@ from gossip_price.adapters.sources.chain_head import Header
 from gossip_price.adapters.sources.contract_calls import Call, Outputs, read_words
 from gossip_price.adapters.sources.pools.block_times import BlockTimes
 from gossip_price.adapters.sources.pools.kinds import Layout
-from gossip_price.adapters.sources.pools.reader import Reader
+from gossip_price.adapters.sources.pools.reader import DECLINED, Reader
 from gossip_price.adapters.sources.rpc_endpoint import RevertError, gather_in_order
 from gossip_price.markets.chain_markets import Pool
 from gossip_price.pricing.pool_median import Period, PoolState, choose_block
@@ -20,8 +20,6 @@ from gossip_price.pricing.quotes import SourceError
 
 _HASH: Final = re.compile(r"0x[0-9a-fA-F]{64}")
 _TIME: Final = Call(multicall.ADDRESS, "getCurrentBlockTimestamp()")
-#: The reasons of a request that the endpoint has answered with an error other than throttling.
-_DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
 _REMEDIES: Final = "use another endpoint or a shorter window"
 
 Failures = dict[Pool, SourceError]
@@ -131,9 +129,9 @@ async def _call_sample(
     once = rpc.without_repeats()  # missing state would multiply the requests
     outputs = await once.call_together([_TIME, *calls], sample.number)
     if outputs is None:
-        time_s, outputs = await asyncio.gather(
-            once.read_state_time(sample.number), once.call_singly(calls, sample.number)
-        )
+        outputs = await once.call_singly(calls, sample.number)
+        # This comes last, because the endpoint may drop the block's state in between.
+        time_s = await once.read_state_time(sample.number)
     else:
         time_s = read_words(_TIME, outputs)[0] if isinstance(outputs[_TIME], str) else None
     if time_s is not None:
@@ -158,7 +156,7 @@ def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, hea
                 detail += f", and if it is, {_REMEDIES}"
             raise SourceError("rpc", detail)
         if not isinstance(output, str | RevertError):
-            if output.reason not in _DECLINED:
+            if output.reason not in DECLINED:
                 raise SourceError(output.reason, output.detail)
             detail = f"the endpoint lacks the state of {block}; {_REMEDIES} ({output.detail})"
             raise SourceError(output.reason, detail)

@@ -7,7 +7,6 @@ kubelet, so pods do not run (see kube_kubelet). An audit log records every reque
 from __future__ import annotations
 
 import asyncio
-import itertools
 import json
 import os
 import ssl
@@ -23,8 +22,8 @@ import yaml
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from gossip_price.localnet.tcp_ports import is_free
 from support.kube.kube_rbac import make_roles
+from support.ports import reserve_ports
 
 PROGRAMS: Final = ("etcd", "kube-apiserver", "kube-controller-manager", "kubectl")
 REMEDY: Final = (
@@ -42,11 +41,9 @@ REVOCABLE_USER: Final = "revocable"
 #: A user without any permissions.
 UNPRIVILEGED_USER: Final = "stranger"
 WRITES: Final = frozenset({"create", "update", "patch", "delete", "deletecollection"})
-#: A block per test process, below the ephemeral range: there, an outgoing connection could take
-#: a port before its server binds it.
-_PORT_COUNT: Final = 50
-_FIRST_PORT: Final = 10_000 + os.getpid() % 100 * _PORT_COUNT
-_PORTS: Final = itertools.cycle(range(_FIRST_PORT, _FIRST_PORT + _PORT_COUNT))
+#: Below the ephemeral range: there, an outgoing connection could take a port before its server
+#: binds it.
+_PORTS: Final = iter(range(10_000, 15_000))
 _POLICY: Final = """
 apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -252,7 +249,7 @@ async def _is_ready(client: httpx.AsyncClient) -> bool:
 
 def allocate_port() -> int:
     """Return a free port for a server that starts later."""
-    return next(port for port in itertools.islice(_PORTS, _PORT_COUNT) if is_free(port))
+    return next(port for port in _PORTS if reserve_ports(port, 1))
 
 
 def _write_keys(directory: Path) -> None:

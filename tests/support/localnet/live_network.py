@@ -20,7 +20,7 @@ from typing import Any, Final, Self
 
 import psutil
 
-from gossip_price.localnet.tcp_ports import is_free
+from support.ports import reserve_ports
 
 ROOT: Final = Path(__file__).parents[3]
 #: Timeout for every wait. It is generous so that tests pass on a loaded machine.
@@ -49,14 +49,14 @@ def run_command(*arguments: str, stdin: str = "") -> subprocess.CompletedProcess
 
 
 def find_free_ports(count: int) -> int:
-    """Return the first of `count` consecutive free ports.
+    """Return the first of `count` consecutive free ports, which no other test process gets.
 
     The ports are below 20000, where the range from which `up` picks its own ports begins.
     """
     return next(
         first
         for first in range(15_000 + os.getpid() * 40 % 4_800, 20_000 - count, count)
-        if all(is_free(first + number) for number in range(count))
+        if reserve_ports(first, count)
     )
 
 

@@ -211,15 +211,21 @@ class Hosts(ExitStack):
     def wait(
         self, what: object, is_done: Callable[[], object], explain: Callable[[], list[str]] = list
     ) -> None:
-        """Wait for `is_done`, or fail with the lines of `explain` and the end of each log."""
+        """Wait for `is_done`, or fail with the lines of `explain` and the end of each log.
+
+        If a service exits, only its log is shown, since CI prints just the end of a failure.
+        """
         deadline = time.monotonic() + DEADLINE_S
         while not is_done():
-            codes = {service.poll() for one in self.everyone for service in one.services.values()}
-            if codes != {None} or time.monotonic() > deadline:
+            for one in self.everyone:
+                for name, service in one.services.items():
+                    if (code := service.poll()) is not None:
+                        summary = f"waiting for {what}; {name} of {one.name} exited with {code}"
+                        pytest.fail(f"{summary}:\n{one.read_log(name)[-3000:]}")
+            if time.monotonic() > deadline:
                 logs = sorted([*self._directory.glob("*/*.log"), *self._directory.glob("*.out")])
                 tails = (f"{log}:\n{log.read_text()[-3000:]}" for log in logs)
-                summary = f"waiting for {what}; exit codes: {codes}"
-                pytest.fail("\n".join([summary, *explain(), *tails]))
+                pytest.fail("\n".join([f"waiting for {what}", *explain(), *tails]))
             time.sleep(0.3)
 
 

@@ -42,8 +42,8 @@ REVOCABLE_USER: Final = "revocable"
 UNPRIVILEGED_USER: Final = "stranger"
 WRITES: Final = frozenset({"create", "update", "patch", "delete", "deletecollection"})
 #: Below the ephemeral range: there, an outgoing connection could take a port before its server
-#: binds it.
-_PORTS: Final = iter(range(10_000, 15_000))
+#: binds it. The start varies, because the processes of another user have other reservations.
+_PORTS: Final = iter(range(10_000 + os.getpid() % 80 * 50, 15_000))
 _POLICY: Final = """
 apiVersion: audit.k8s.io/v1
 kind: Policy

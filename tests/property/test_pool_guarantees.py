@@ -210,6 +210,31 @@ def test_endpoint_without_past_state_gives_no_wrong_quote_and_names_the_remedies
     assert not member.rounds[0].prices[PAIR]
 
 
+@on_any_chain
+def test_passing_errors_never_admit_the_latest_state(seed, blocks):
+    rng, chain = make_chain(seed, blocks, 900)
+
+    def fail(method, _params, _time_s):
+        if method == "eth_call" and rng.random() < 0.2:
+            raise rpc_provider.CallError("request timed out")
+
+    provider = PoolProvider(chain=chain, code=b"", pruned="latest", intercept=fail)
+    provider.kept = chain.find_block(0) - chain.find_block(-rng.choice([150, 300, 450]))
+    (member,) = run_members(provider, [make_market()], 60, 900, seed=seed)
+    for round_s, seen in member.rounds.items():
+        assert seen.prices[PAIR] in (0, chain.compute_median(round_s)), round_s
+
+
+@pytest.mark.parametrize("pools", [1, 4, 8])
+def test_samples_that_expire_while_they_are_read_give_no_wrong_quote(seed, pools):
+    _, chain = make_chain(seed, "250 ms", 900)
+    provider = PoolProvider(chain=chain, code=b"", kept=128, pruned="latest")
+    markets = [make_market(pool, window="3m") for pool in range(pools)]
+    (member,) = run_members(provider, markets, 60, 900, seed=seed)
+    for round_s, seen in member.rounds.items():
+        assert set(seen.prices.values()) <= {0, chain.compute_median(round_s, 180)}, round_s
+
+
 def test_128_blocks_of_state_give_a_short_window_at_once_and_a_long_one_later(seed):
     rng, chain = make_chain(seed, "2 s", 900)
     provider = PoolProvider(chain=chain, kept=128, code=choose_code(rng))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import random
 from contextlib import aclosing
 
@@ -42,6 +43,10 @@ def observe(provider, end_s=1, markets=None, interval_s=60):
     """Return a member's result in each round."""
     (member,) = run_members(provider, markets or [make_market()], interval_s, end_s)
     return {at: seen.results["chain", PAIR] for at, seen in member.rounds.items()}
+
+
+def is_call_for_time(method, params):
+    return method == "eth_call" and "to" not in params[0]
 
 
 def test_configuration_round_trips():
@@ -260,19 +265,76 @@ def test_samples_and_headers_outside_the_window_are_dropped(chain):
     assert 0 < max(sizes) < 60
 
 
-def test_endpoint_that_needs_an_address_for_each_call_gives_a_price(chain):
-    result = observe(PoolProvider(chain=chain, code=b"", runs_code=False), 121)[120]
-    assert round(result.price * ONE) == chain.compute_median(120)
+@pytest.mark.parametrize("output", [CallError("missing field `to`"), "0x", None])
+def test_sample_without_its_time_gives_no_price(chain, output):
+    provider = PoolProvider(chain=chain, code=b"")
+
+    def execute(method, params, unix_s):
+        if not is_call_for_time(method, params):
+            return PoolProvider._execute(provider, method, params, unix_s)
+        if isinstance(output, CallError):
+            raise output
+        return output
+
+    provider._execute = execute
+    for result in observe(provider, 121).values():
+        assert "needs an eth_call without an address" in result.detail
 
 
-def test_throttled_request_for_the_time_does_not_admit_the_latest_state(chain):
-    def throttle(method, params, _time_s):
-        if method == "eth_call" and "to" not in params[0]:
-            raise CallError("rate limit exceeded")
+def test_multicall_needs_no_call_without_an_address(chain):
+    result = observe(PoolProvider(chain=chain, runs_code=False))[0]
+    assert round(result.price * ONE) == chain.compute_median(0)
 
-    provider = PoolProvider(chain=chain, code=b"", kept=1, pruned="latest", intercept=throttle)
+
+@pytest.mark.parametrize("message", ["rate limit exceeded", "request timed out"])
+def test_passing_failure_of_the_time_does_not_admit_the_latest_state(chain, message):
+    def fail(method, params, time_s):
+        if is_call_for_time(method, params) and time_s < 90:
+            raise CallError(message)
+
+    provider = PoolProvider(chain=chain, code=b"", kept=1, pruned="latest", intercept=fail)
     (member,) = run_members(provider, [make_market()], 60, 901)
     assert not any(seen.prices[PAIR] for seen in member.rounds.values())
+
+
+def test_later_time_does_not_admit_the_outputs_of_an_earlier_attempt(chain):
+    provider = PoolProvider(chain=chain, code=b"", pruned="latest")
+
+    def fail_at_first(method, params, time_s):
+        provider.kept = 1 if time_s < 5 else math.inf
+        if is_call_for_time(method, params) and time_s < 5:
+            raise CallError("rate limit exceeded")
+
+    provider.intercept = fail_at_first
+    assert round(observe(provider, 121)[120].price * ONE) == chain.compute_median(120)
+
+
+@pytest.mark.parametrize("answered", range(0, 45, 4))
+def test_state_that_is_dropped_during_the_samples_does_not_let_a_swap_set_a_price(chain, answered):
+    head = chain.find_block(0)
+    chain.state = lambda _pool, block: (100 if block >= head else 1, LIQUIDITY)
+    provider = PoolProvider(chain=chain, code=b"", pruned="latest")
+    calls = []
+
+    def drop(method, params, _time_s):
+        if method == "eth_call" and int(params[1], 16) < head:
+            calls.append(params)
+        provider.kept = 1 if len(calls) > answered else math.inf
+
+    provider.intercept = drop
+    (member,) = run_members(provider, list(map(make_market, range(4))), 60, 1)
+    assert not any(member.rounds[0].prices.values())
+
+
+@with_and_without_multicall
+def test_empty_state_names_the_remedies_although_the_time_is_right(chain, code):
+    provider = PoolProvider(chain=chain, code=code, pruned="empty")
+
+    def prune_contracts(method, params, _time_s):
+        provider.kept = math.inf if is_call_for_time(method, params) else 128
+
+    provider.intercept = prune_contracts
+    assert "use another endpoint or a shorter window" in observe(provider)[0].detail
 
 
 def test_young_chain_is_named():

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import re
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass, replace
@@ -17,11 +16,8 @@ from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.pricing.quotes import SourceError
 
-#: The reasons of a request that the endpoint has answered with an error other than throttling.
-DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
 #: Creation code that returns the block's time: TIMESTAMP, stored at 0, and a RETURN of that word.
 _TIME_CODE: Final = "0x4260005260206000f3"
-_WORD: Final = re.compile(r"0x[0-9a-fA-F]{64}")
 
 
 @dataclass(frozen=True)
@@ -77,20 +73,13 @@ class Reader:
         detail = f"the endpoint lacks block {number}; use another endpoint or a shorter window"
         raise EndpointError("rpc", detail)
 
-    async def read_state_time(self, block: int) -> int | None:
-        """Return the Unix time that calls at a block see, or None if the endpoint does not say.
-
-        This needs no contract, but an endpoint need not support a call without an address. If
-        it has not answered, or has throttled the request, this raises `SourceError`.
-        """
+    async def call_for_time(self, block: int) -> str | SourceError:
+        """Return the Unix time that calls at a block see as a call's output, without a contract."""
         try:
             response = await self.request("eth_call", {"data": _TIME_CODE}, hex(block))
         except SourceError as error:
-            if error.reason in DECLINED:
-                return None
-            raise
-        output = response.find_text(("result",))
-        return int(output, 16) if _WORD.fullmatch(output) else None
+            return error.with_traceback(None)
+        return response.find_text(("result",))
 
     async def call_together(self, calls: Sequence[Call], block: int) -> Outputs | None:
         """Make calls in one batch, or return None if that block has no Multicall3."""

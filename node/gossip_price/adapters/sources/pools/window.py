@@ -9,17 +9,19 @@ from typing import Final, NamedTuple
 
 from gossip_price.adapters.sources import multicall
 from gossip_price.adapters.sources.chain_head import Header
-from gossip_price.adapters.sources.contract_calls import Call, Outputs, read_words
+from gossip_price.adapters.sources.contract_calls import Call, Outputs
 from gossip_price.adapters.sources.pools.block_times import BlockTimes
 from gossip_price.adapters.sources.pools.kinds import Layout
-from gossip_price.adapters.sources.pools.reader import DECLINED, Reader
+from gossip_price.adapters.sources.pools.reader import Reader
 from gossip_price.adapters.sources.rpc_endpoint import RevertError, gather_in_order
 from gossip_price.markets.chain_markets import Pool
 from gossip_price.pricing.pool_median import Period, PoolState, choose_block
 from gossip_price.pricing.quotes import SourceError
 
-_HASH: Final = re.compile(r"0x[0-9a-fA-F]{64}")
+_WORD: Final = re.compile(r"0x[0-9a-fA-F]{64}")
 _TIME: Final = Call(multicall.ADDRESS, "getCurrentBlockTimestamp()")
+#: The reasons of a request that the endpoint has answered with an error other than throttling.
+_DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
 _REMEDIES: Final = "use another endpoint or a shorter window"
 
 Failures = dict[Pool, SourceError]
@@ -53,7 +55,7 @@ class Window:
         samples = []
         for period in periods:
             first, last = (self._times.get(time_s, head) for time_s in period)
-            if first is not None and last is not None and _HASH.fullmatch(last.hash):
+            if first is not None and last is not None and _WORD.fullmatch(last.hash):
                 samples.append(self._states.get(_choose_sample(first, last), {}))
         return {pool: [states[pool] for states in samples if pool in states] for pool in pools}
 
@@ -92,7 +94,7 @@ class Window:
         try:
             last = await self._times.find(period.end_s, head, rpc.read_header)
             first = await self._times.find(period.start_s, head, rpc.read_header)
-            if not _HASH.fullmatch(last.hash):
+            if not _WORD.fullmatch(last.hash):
                 self._times.discard(last)
                 raise SourceError("rpc", f"block {last.number} has no hash; use another endpoint")
         except SourceError as error:
@@ -105,16 +107,22 @@ class Window:
 
         calls = list(dict.fromkeys(call for pool in missing for call in layouts[pool].calls))
         try:
-            outputs = await _call_sample(calls, sample, head, rpc)
+            time, outputs = await _call_sample(calls, sample, rpc)
         except SourceError as error:
             return dict.fromkeys(missing, error)
-        failures = {}
+        read, failures = {}, {}
         for pool in missing:
             try:
                 _check_outputs(layouts[pool].calls, outputs, sample, head)
-                states[pool] = layouts[pool].read(outputs)
+                read[pool] = layouts[pool].read(outputs)
             except SourceError as error:
                 failures[pool] = error.with_traceback(None)
+        try:
+            if read:
+                await _check_time(time, sample, head, rpc)
+        except SourceError as error:
+            return failures | dict.fromkeys(read, error.with_traceback(None))
+        states.update(read)
         return failures
 
 
@@ -123,26 +131,36 @@ def _choose_sample(first: Header, last: Header) -> _Sample:
 
 
 async def _call_sample(
-    calls: Sequence[Call], sample: _Sample, head: Header, rpc: Reader
-) -> Outputs:
-    """Make calls at a sample's block, and check that they saw no later state."""
+    calls: Sequence[Call], sample: _Sample, rpc: Reader
+) -> tuple[str | SourceError, Outputs]:
+    """Make calls at a sample's block, and return the time of the state and the calls' outputs."""
     once = rpc.without_repeats()  # missing state would multiply the requests
-    outputs = await once.call_together([_TIME, *calls], sample.number)
-    if outputs is None:
-        outputs = await once.call_singly(calls, sample.number)
-        # This comes last, because the endpoint may drop the block's state in between.
-        time_s = await once.read_state_time(sample.number)
-    else:
-        time_s = read_words(_TIME, outputs)[0] if isinstance(outputs[_TIME], str) else None
-    if time_s is not None:
-        limit_s = sample.last.time_s
-        if head == sample.last and head.number != sample.number:
-            # The latest state is still from this period, so it would meet that limit.
-            limit_s = (await rpc.read_header(sample.number)).time_s
-        if time_s > limit_s:
-            detail = f"the endpoint returned a later state for block {sample.number}; {_REMEDIES}"
-            raise SourceError("rpc", detail)
-    return outputs
+    if outputs := await once.call_together([_TIME, *calls], sample.number):
+        return outputs[_TIME], outputs
+    outputs = await once.call_singly(calls, sample.number)
+    # The time must follow the calls, because the endpoint may drop the block's state during them.
+    # It cannot wait for another attempt, by which the endpoint may have regained that state.
+    return await once.call_for_time(sample.number), outputs
+
+
+async def _check_time(time: str | SourceError, sample: _Sample, head: Header, rpc: Reader) -> None:
+    """Raise `SourceError` unless a sample has a time that rules out a later state."""
+    unknown = (
+        f"the endpoint returned no time for block {sample.number}; without Multicall3, a pool needs"
+        " an eth_call without an address, so use another endpoint if this lasts"
+    )
+    if isinstance(time, SourceError):
+        detail = f"{unknown} ({time.detail})" if time.reason in _DECLINED else time.detail
+        raise SourceError(time.reason, detail)
+    if not _WORD.fullmatch(time):
+        raise SourceError("rpc", unknown)
+    limit_s = sample.last.time_s
+    if head == sample.last and head.number != sample.number:
+        # The latest state is still from this period, so it would meet that limit.
+        limit_s = (await rpc.read_header(sample.number)).time_s
+    if int(time, 16) > limit_s:
+        detail = f"the endpoint returned a later state for block {sample.number}; {_REMEDIES}"
+        raise SourceError("rpc", detail)
 
 
 def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, head: Header) -> None:
@@ -156,7 +174,7 @@ def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, hea
                 detail += f", and if it is, {_REMEDIES}"
             raise SourceError("rpc", detail)
         if not isinstance(output, str | RevertError):
-            if output.reason not in DECLINED:
+            if output.reason not in _DECLINED:
                 raise SourceError(output.reason, output.detail)
             detail = f"the endpoint lacks the state of {block}; {_REMEDIES} ({output.detail})"
             raise SourceError(output.reason, detail)

@@ -74,7 +74,7 @@ class Reader:
         raise EndpointError("rpc", detail)
 
     async def call_for_time(self, block: int) -> str | SourceError:
-        """Return the Unix time that calls at a block see as a call's output, without a contract."""
+        """Return the Unix time that a call at a block sees, in hex, or why that call failed."""
         try:
             response = await self.request("eth_call", {"data": _TIME_CODE}, hex(block))
         except SourceError as error:

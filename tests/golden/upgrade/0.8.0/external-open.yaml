@@ -1,17 +1,35 @@
 given:
-  name: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+  name: open
   spec:
     nodes:
       count: 3
+    price:
+      sources:
+      - name: mine
+        url: http://prices.local:9000/{pair}
+        path:
+        - a
+        - $$b
     postgres:
-      cloudNativePG:
-        clusterName: pg
+      external:
+        secretName: warehouse
+        key: dsn
+    access:
+      mode: Open
+      peers:
+        bootstrap:
+        - /dns4/b.partner.example/tcp/9001/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq
+      extraEgress:
+      - to:
+        - ipBlock:
+            cidr: 192.0.2.0/24
+    deletionPolicy: Delete
   database:
-    secret_name: pg-app
-    key: uri
+    secret_name: warehouse
+    key: dsn
     ports:
-    - 5432
-    fingerprint: f2
+    - 6432
+    fingerprint: f1
     owner_key: null
     major: null
     roles_hash: ''
@@ -31,7 +49,7 @@ given:
     prometheus_rule: false
     cloud_native_pg: false
     chooses_users: false
-    ip_family: ip4
+    ip_family: ip6
   defaults:
     node_image: ghcr.io/gossip-price/node:0.1.0
     postgres_image: postgres:17
@@ -39,14 +57,14 @@ given:
     image_pull_secrets: []
     runbooks: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks
 workloads:
-  StatefulSet/a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap:
-    templateHash: 52191d554fb31c7e
-    immutableHash: ed7f2f8df7d79bc6
+  StatefulSet/open-bootstrap:
+    templateHash: d1e62c1e6d4296c1
+    immutableHash: e9a893e3b4c5d63a
     template:
       metadata:
         labels:
           app.kubernetes.io/name: gossip-price
-          app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+          app.kubernetes.io/instance: open
           app.kubernetes.io/component: bootstrap
       spec:
         automountServiceAccountToken: false
@@ -75,13 +93,13 @@ workloads:
               fieldRef:
                 fieldPath: metadata.name
           - name: GP_CONNECTIONADDR
-            value: /ip4/$(POD_IP)/tcp/8000
+            value: /ip6/$(POD_IP)/tcp/8000
           - name: GP_HTTPADDR
-            value: 0.0.0.0:8080
+            value: '[::]:8080'
           - name: GP_NETWORK_FILE
             value: /etc/gossip-price/network/network.json
           - name: GP_ACCESS
-            value: Private
+            value: Open
           - name: GP_LOGFORMAT
             value: json
           - name: GP_BOOTSTRAP
@@ -142,63 +160,63 @@ workloads:
           projected:
             sources:
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-0
+                name: open-bootstrap-0
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-0/identity.key
+                  path: open-bootstrap-0/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-1
+                name: open-bootstrap-1
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-1/identity.key
+                  path: open-bootstrap-1/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-2
+                name: open-bootstrap-2
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-2/identity.key
+                  path: open-bootstrap-2/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-3
+                name: open-bootstrap-3
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-3/identity.key
+                  path: open-bootstrap-3/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-4
+                name: open-bootstrap-4
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-4/identity.key
+                  path: open-bootstrap-4/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-5
+                name: open-bootstrap-5
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-5/identity.key
+                  path: open-bootstrap-5/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-6
+                name: open-bootstrap-6
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-6/identity.key
+                  path: open-bootstrap-6/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-7
+                name: open-bootstrap-7
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-7/identity.key
+                  path: open-bootstrap-7/identity.key
                 optional: true
             - secret:
-                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-8
+                name: open-bootstrap-8
                 items:
                 - key: identity.key
-                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-8/identity.key
+                  path: open-bootstrap-8/identity.key
                 optional: true
             defaultMode: 288
         - name: network
           configMap:
-            name: a-name-that-is-as-long-as-kubernetes-lets-a-na-340b65f7-network
+            name: open-network
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
@@ -211,7 +229,7 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+                    app.kubernetes.io/instance: open
                     app.kubernetes.io/component: bootstrap
             - weight: 50
               podAffinityTerm:
@@ -219,18 +237,18 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+                    app.kubernetes.io/instance: open
                     app.kubernetes.io/component: bootstrap
-        serviceAccountName: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap
+        serviceAccountName: open-bootstrap
         terminationGracePeriodSeconds: 30
-  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0:
-    templateHash: 4586da2e7b03bee0
-    immutableHash: 86b86bc2d537e39a
+  Deployment/open-node-0:
+    templateHash: ac9a4cc84d8f9778
+    immutableHash: fd008693715ff016
     template:
       metadata:
         labels:
           app.kubernetes.io/name: gossip-price
-          app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+          app.kubernetes.io/instance: open
           app.kubernetes.io/component: node
           gossip-price.io/node: '0'
       spec:
@@ -260,13 +278,13 @@ workloads:
               fieldRef:
                 fieldPath: metadata.name
           - name: GP_CONNECTIONADDR
-            value: /ip4/$(POD_IP)/tcp/8000
+            value: /ip6/$(POD_IP)/tcp/8000
           - name: GP_HTTPADDR
-            value: 0.0.0.0:8080
+            value: '[::]:8080'
           - name: GP_NETWORK_FILE
             value: /etc/gossip-price/network/network.json
           - name: GP_ACCESS
-            value: Private
+            value: Open
           - name: GP_LOGFORMAT
             value: json
           - name: GP_SIGNINGKEY_FILE
@@ -278,7 +296,7 @@ workloads:
           - name: GP_DATABASEURL_FILE
             value: /etc/gossip-price/database/url
           - name: GP_SOURCES
-            value: '[{"name": "coinbase"}]'
+            value: '[{"name": "mine", "url": "http://prices.local:9000/{pair}", "path": ["a", "$$$$b"]}]'
           - name: GP_MINSOURCES
             value: '1'
           ports:
@@ -341,25 +359,26 @@ workloads:
                 command:
                 - sleep
                 - '5'
+          terminationMessagePolicy: FallbackToLogsOnError
         volumes:
         - name: keys
           secret:
-            secretName: a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0
+            secretName: open-node-0
             defaultMode: 288
         - name: network
           configMap:
-            name: a-name-that-is-as-long-as-kubernetes-lets-a-na-340b65f7-network
+            name: open-network
         - name: database
           secret:
-            secretName: pg-app
+            secretName: warehouse
             items:
-            - key: uri
+            - key: dsn
               path: url
             defaultMode: 288
             optional: true
         - name: journal
           persistentVolumeClaim:
-            claimName: a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0
+            claimName: open-node-0
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
@@ -372,7 +391,7 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+                    app.kubernetes.io/instance: open
                     app.kubernetes.io/component: node
             - weight: 50
               podAffinityTerm:
@@ -380,14 +399,14 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
+                    app.kubernetes.io/instance: open
                     app.kubernetes.io/component: node
-        serviceAccountName: a-name-that-is-as-long-as-kubernetes-lets-a-name-340b65f7-nodes
+        serviceAccountName: open-nodes
         terminationGracePeriodSeconds: 30
-  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-1:
-    templateHash: 162242bd2dace468
-    immutableHash: 3720733418e98a9f
-  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-2:
-    templateHash: 4353113f881149b7
-    immutableHash: f42535504312f439
-  Job/a-name-that-is-as-long-as-kubernete-340b65f7-migrate-91e28a8f7f: {}
+  Deployment/open-node-1:
+    templateHash: 5f54202549779f96
+    immutableHash: 2321a84a18fabb38
+  Deployment/open-node-2:
+    templateHash: c01517620226bd13
+    immutableHash: deb7ad27e6725346
+  Job/open-migrate-2f7f695bc3: {}

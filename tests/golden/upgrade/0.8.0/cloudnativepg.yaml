@@ -1,35 +1,17 @@
 given:
-  name: open
+  name: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
   spec:
     nodes:
       count: 3
-    price:
-      sources:
-      - name: mine
-        url: http://prices.local:9000/{pair}
-        path:
-        - a
-        - $$b
     postgres:
-      external:
-        secretName: warehouse
-        key: dsn
-    access:
-      mode: Open
-      peers:
-        bootstrap:
-        - /dns4/b.partner.example/tcp/9001/p2p/16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq
-      extraEgress:
-      - to:
-        - ipBlock:
-            cidr: 192.0.2.0/24
-    deletionPolicy: Delete
+      cloudNativePG:
+        clusterName: pg
   database:
-    secret_name: warehouse
-    key: dsn
+    secret_name: pg-app
+    key: uri
     ports:
-    - 6432
-    fingerprint: f1
+    - 5432
+    fingerprint: f2
     owner_key: null
     major: null
     roles_hash: ''
@@ -49,7 +31,7 @@ given:
     prometheus_rule: false
     cloud_native_pg: false
     chooses_users: false
-    ip_family: ip6
+    ip_family: ip4
   defaults:
     node_image: ghcr.io/gossip-price/node:0.1.0
     postgres_image: postgres:17
@@ -57,14 +39,14 @@ given:
     image_pull_secrets: []
     runbooks: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks
 workloads:
-  StatefulSet/open-bootstrap:
-    templateHash: d1e62c1e6d4296c1
-    immutableHash: e9a893e3b4c5d63a
+  StatefulSet/a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap:
+    templateHash: 52191d554fb31c7e
+    immutableHash: ed7f2f8df7d79bc6
     template:
       metadata:
         labels:
           app.kubernetes.io/name: gossip-price
-          app.kubernetes.io/instance: open
+          app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
           app.kubernetes.io/component: bootstrap
       spec:
         automountServiceAccountToken: false
@@ -93,13 +75,13 @@ workloads:
               fieldRef:
                 fieldPath: metadata.name
           - name: GP_CONNECTIONADDR
-            value: /ip6/$(POD_IP)/tcp/8000
+            value: /ip4/$(POD_IP)/tcp/8000
           - name: GP_HTTPADDR
-            value: '[::]:8080'
+            value: 0.0.0.0:8080
           - name: GP_NETWORK_FILE
             value: /etc/gossip-price/network/network.json
           - name: GP_ACCESS
-            value: Open
+            value: Private
           - name: GP_LOGFORMAT
             value: json
           - name: GP_BOOTSTRAP
@@ -160,63 +142,63 @@ workloads:
           projected:
             sources:
             - secret:
-                name: open-bootstrap-0
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-0
                 items:
                 - key: identity.key
-                  path: open-bootstrap-0/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-0/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-1
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-1
                 items:
                 - key: identity.key
-                  path: open-bootstrap-1/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-1/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-2
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-2
                 items:
                 - key: identity.key
-                  path: open-bootstrap-2/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-2/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-3
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-3
                 items:
                 - key: identity.key
-                  path: open-bootstrap-3/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-3/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-4
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-4
                 items:
                 - key: identity.key
-                  path: open-bootstrap-4/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-4/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-5
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-5
                 items:
                 - key: identity.key
-                  path: open-bootstrap-5/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-5/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-6
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-6
                 items:
                 - key: identity.key
-                  path: open-bootstrap-6/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-6/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-7
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-7
                 items:
                 - key: identity.key
-                  path: open-bootstrap-7/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-7/identity.key
                 optional: true
             - secret:
-                name: open-bootstrap-8
+                name: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-8
                 items:
                 - key: identity.key
-                  path: open-bootstrap-8/identity.key
+                  path: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap-8/identity.key
                 optional: true
             defaultMode: 288
         - name: network
           configMap:
-            name: open-network
+            name: a-name-that-is-as-long-as-kubernetes-lets-a-na-340b65f7-network
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
@@ -229,7 +211,7 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: open
+                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
                     app.kubernetes.io/component: bootstrap
             - weight: 50
               podAffinityTerm:
@@ -237,18 +219,18 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: open
+                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
                     app.kubernetes.io/component: bootstrap
-        serviceAccountName: open-bootstrap
+        serviceAccountName: a-name-that-is-as-long-as-kuberne-340b65f7-bootstrap
         terminationGracePeriodSeconds: 30
-  Deployment/open-node-0:
-    templateHash: 0e3d0b389163989d
-    immutableHash: fd008693715ff016
+  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0:
+    templateHash: e1c7d5047ec529d0
+    immutableHash: 86b86bc2d537e39a
     template:
       metadata:
         labels:
           app.kubernetes.io/name: gossip-price
-          app.kubernetes.io/instance: open
+          app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
           app.kubernetes.io/component: node
           gossip-price.io/node: '0'
       spec:
@@ -278,13 +260,13 @@ workloads:
               fieldRef:
                 fieldPath: metadata.name
           - name: GP_CONNECTIONADDR
-            value: /ip6/$(POD_IP)/tcp/8000
+            value: /ip4/$(POD_IP)/tcp/8000
           - name: GP_HTTPADDR
-            value: '[::]:8080'
+            value: 0.0.0.0:8080
           - name: GP_NETWORK_FILE
             value: /etc/gossip-price/network/network.json
           - name: GP_ACCESS
-            value: Open
+            value: Private
           - name: GP_LOGFORMAT
             value: json
           - name: GP_SIGNINGKEY_FILE
@@ -296,7 +278,7 @@ workloads:
           - name: GP_DATABASEURL_FILE
             value: /etc/gossip-price/database/url
           - name: GP_SOURCES
-            value: '[{"name": "mine", "url": "http://prices.local:9000/{pair}", "path": ["a", "$$$$b"]}]'
+            value: '[{"name": "coinbase"}]'
           - name: GP_MINSOURCES
             value: '1'
           ports:
@@ -359,25 +341,26 @@ workloads:
                 command:
                 - sleep
                 - '5'
+          terminationMessagePolicy: FallbackToLogsOnError
         volumes:
         - name: keys
           secret:
-            secretName: open-node-0
+            secretName: a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0
             defaultMode: 288
         - name: network
           configMap:
-            name: open-network
+            name: a-name-that-is-as-long-as-kubernetes-lets-a-na-340b65f7-network
         - name: database
           secret:
-            secretName: warehouse
+            secretName: pg-app
             items:
-            - key: dsn
+            - key: uri
               path: url
             defaultMode: 288
             optional: true
         - name: journal
           persistentVolumeClaim:
-            claimName: open-node-0
+            claimName: a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0
         - name: tmp
           emptyDir:
             sizeLimit: 64Mi
@@ -390,7 +373,7 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: open
+                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
                     app.kubernetes.io/component: node
             - weight: 50
               podAffinityTerm:
@@ -398,14 +381,14 @@ workloads:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: gossip-price
-                    app.kubernetes.io/instance: open
+                    app.kubernetes.io/instance: a-name-that-is-as-long-as-kubernetes-lets-a-name-of-it-be-here
                     app.kubernetes.io/component: node
-        serviceAccountName: open-nodes
+        serviceAccountName: a-name-that-is-as-long-as-kubernetes-lets-a-name-340b65f7-nodes
         terminationGracePeriodSeconds: 30
-  Deployment/open-node-1:
-    templateHash: 054baf368ffcc3f2
-    immutableHash: 2321a84a18fabb38
-  Deployment/open-node-2:
-    templateHash: 199dda61d708932b
-    immutableHash: deb7ad27e6725346
-  Job/open-migrate-2f7f695bc3: {}
+  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-1:
+    templateHash: bba78bdde11045ad
+    immutableHash: 3720733418e98a9f
+  Deployment/a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-2:
+    templateHash: f4fb6338ee636e00
+    immutableHash: f42535504312f439
+  Job/a-name-that-is-as-long-as-kubernete-340b65f7-migrate-91e28a8f7f: {}

@@ -7,7 +7,6 @@ given:
       interval: 10m
       sources:
       - name: coinbase
-      maxRolloutChange: 5%
     consensus:
       settle: 30s
     nodes:

@@ -13,7 +13,6 @@ import importlib.metadata
 import json
 import sys
 from collections.abc import Mapping
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -35,17 +34,13 @@ def describe_version() -> str:
     return importlib.metadata.version("gossip-price")
 
 
-def describe_workloads(
-    given: Given, deployed: Mapping[str, dict[str, Any]]
-) -> dict[str, dict[str, Any]]:
+def describe_workloads(given: Given) -> dict[str, dict[str, Any]]:
     """Return each workload's pod template, its hash and the hash of the immutable fields.
 
-    `deployed` describes the existing workloads in the same way. A Job is recorded only by name,
-    because a different name means a new migration.
+    A Job is recorded only by name, because a different name means a new migration.
     """
-    hashes = frozenset(summary["templateHash"] for summary in deployed.values() if summary)
     described: dict[str, dict[str, Any]] = {}
-    for manifest in render_all(replace(given.make_inputs(), deployed_templates=hashes)):
+    for manifest in render_all(given.make_inputs()):
         if "template" not in manifest.get("spec", {}):
             continue
         summary: dict[str, Any] = {}
@@ -77,7 +72,7 @@ def read_snapshot(version: str, case: str) -> tuple[Given, Mapping[str, dict[str
 
 def format_snapshot(given: Given) -> str:
     """Return the contents of a snapshot file. Nodes other than the first have only hashes."""
-    workloads = describe_workloads(given, {})
+    workloads = describe_workloads(given)
     for name, summary in workloads.items():
         labels = summary.get("template", {}).get("metadata", {}).get("labels", {})
         if labels.get(names.NODE_LABEL, "0") != "0":
@@ -91,7 +86,7 @@ def render_snapshots() -> dict[str, Any]:
     return {
         "version": describe_version(),
         "workloads": {
-            f"{version}/{case}": describe_workloads(*read_snapshot(version, case))
+            f"{version}/{case}": describe_workloads(read_snapshot(version, case)[0])
             for version, case in list_snapshots()
         },
     }

@@ -106,11 +106,10 @@ class Bidding:
         yield min(limits.active, budget)
 
         if self._may_exceed_limit(rejections):
-            highest = min(limits.highest, budget)
-            # The first leaves room for a large move. Only an older release's offer needs more.
-            for ceiling in (leave_room(highest), highest):
-                if ceiling > limits.active:
-                    yield ceiling
+            # The next large move must be able to replace this offer in turn.
+            ceiling = leave_room(min(limits.highest, budget))
+            if ceiling > limits.active:
+                yield ceiling
 
     def _may_exceed_limit(self, rejections: Sequence[Rejection]) -> bool:
         """Return whether an ordinary update may have to replace a large move's transaction."""

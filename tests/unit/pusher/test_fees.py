@@ -227,7 +227,7 @@ def test_data_fee_of_a_rollup_leaves_an_affordable_offer(world) -> None:
     assert (world.run(world.start()), world.dollars()) == (set(), 3030)
 
 
-def test_named_limit_frees_a_wallet_that_an_older_release_blocked(world) -> None:
+def test_named_limit_frees_a_wallet_that_another_program_blocked(world) -> None:
     leave_pending(world, 100, 0.4)
     set_fees(world, 5)
     limit = read_amount(wait(world, world.start(), 2)["fee_limit"], "--fee-max to", GWEI)
@@ -235,8 +235,9 @@ def test_named_limit_frees_a_wallet_that_an_older_release_blocked(world) -> None
     assert (limit, world.dollars()) == (111 * GWEI, 3030)
 
 
-def test_named_limits_free_a_wallet_that_an_older_large_move_blocked(world) -> None:
-    leave_pending(world, 1000, 95)
+def test_named_limits_free_a_wallet_after_the_large_move_limit_was_lowered(world) -> None:
+    # The highest fee that a large move offers with a low tip, under a limit that was 10% higher.
+    leave_pending(world, 909, 95)
     set_fees(world, 1, needed=98)
     detail = wait(world, world.start(large_move_fee_max=LARGE_FEE_MAX), 2)["fee_limit"]
     normal = read_amount(detail, "--fee-max to", GWEI)

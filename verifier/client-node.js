@@ -102,24 +102,15 @@ export class RemoteNode {
    */
   async getPrices(scope, pairs) {
     if (monotonicS() < this.#limitedUntil) throw this.#limitError;
+    const query = { pair: pairs.join(), state: "proven", brief: true };
     try {
-      return await this.#requestPrices(scope, pairs);
+      return (await this.get(scope, "prices/latest", query)).text;
     } catch (error) {
       if (error.status === 429) {
         this.#limitedUntil = monotonicS() + Math.min(error.retryAfterS || 1, RETRY_AFTER_MAX_S);
         this.#limitError = error;
       }
       throw error;
-    }
-  }
-
-  async #requestPrices(scope, pairs) {
-    const pair = pairs.join();
-    try {
-      return (await this.get(scope, "prices/latest", { pair, state: "proven", brief: true })).text;
-    } catch (error) {
-      if (error.status !== 400) throw error;
-      return (await this.get(scope, "prices/latest", { pair })).text;
     }
   }
 

@@ -107,13 +107,8 @@ class Node(NodeApi):
         return await self.request(path, query, etag)
 
     async def _request_prices(self, pairs: Sequence[str]) -> bytes:
-        query = {"pair": ",".join(pairs)}
-        try:
-            body, _ = await self.get("prices/latest", query | {"state": "proven", "brief": "true"})
-        except NodeError as error:
-            if error.status != 400:
-                raise
-            body, _ = await self.get("prices/latest", query)
+        query = {"pair": ",".join(pairs), "state": "proven", "brief": "true"}
+        body, _ = await self.get("prices/latest", query)
         return body or b""
 
 

@@ -7,7 +7,7 @@ const file = JSON.parse(readFileSync(0, "utf8"));
 const nodes = new Map();
 
 globalThis.fetch = async (url, { cache, headers }) => {
-  // A browser must bypass its cache, and send no header that released nodes refuse in a preflight.
+  // A browser must bypass its cache, and send no header that nodes refuse in a preflight.
   // It drops Accept-Encoding by itself.
   const isSafe = (name) => name === "Accept" || name === "Accept-Encoding";
   if (cache !== "no-store" || !Object.keys(headers).every(isSafe)) process.exit(3);

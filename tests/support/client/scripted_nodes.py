@@ -96,7 +96,8 @@ class ScriptedNode(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.epochs = epochs
         self.prices = prices
-        self.is_old_release = False
+        #: The pairs of an epoch that this node lacks. One of them fails a whole request.
+        self.unknown_pairs = set()
         self.faults = {}
         self.requests = Counter()
         self.seen = []
@@ -125,11 +126,11 @@ class ScriptedNode(ThreadingHTTPServer):
             is_known = handler.headers["If-None-Match"] == etag
             self.requests["unchanged"] += is_known
             handler.send(304 if is_known else 200, b"" if is_known else body, ETag=etag)
-        elif self.is_old_release and (route == "stream" or query.keys() != {"pair"}):
-            handler.send(400, b'{"detail": "unknown parameter"}')
+        elif self.unknown_pairs.intersection(pairs):
+            handler.send(400, b'{"detail": "unknown pair"}')
         elif route == "stream":
             self._stream(prices, handler)
-        elif len(prices) < (len(pairs) if self.is_old_release else 1):
+        elif not prices:
             handler.send(404, b'{"detail": "no price"}')
         else:
             handler.send(200, msgspec.json.encode({"prices": prices}))

@@ -239,11 +239,10 @@ def test_shared_results_are_checked_at_each_call(start, way, enter_round):
 
 
 def test_pair_without_a_price_cannot_fail_the_others(start, way):
-    """This node refuses a whole request for one such pair, as one that lacks its epoch does."""
     node, client = start(way[0], sign(way[0], 9))
     priced, unpriced = PAIRS[:2]
     node.prices = [one for one in node.prices if one["pair"] != unpriced]
-    node.is_old_release = True
+    node.unknown_pairs = {"NEW-USD"}
     announced = follow(way[0], way[0].round(20), pairs=(*PAIRS, "NEW-USD"))
     node.epochs = list_epochs(way[0], announced)
     expected = [way[0].round(9), "unavailable"]

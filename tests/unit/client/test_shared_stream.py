@@ -129,14 +129,14 @@ def test_price_that_expires_before_it_is_read_is_dropped(connect, honest, way, n
     assert take(stream) == [("BTC-USD", now + 100)]
 
 
-def test_polls_an_old_release_despite_a_pair_without_price(connect, honest, way, now):
-    honest.is_old_release = True
-    del honest.prices[0]
+def test_polls_the_other_pairs_of_a_node_that_does_not_know_one(connect, honest, way, now):
+    honest.unknown_pairs = {honest.prices.pop(0)["pair"]}
     client = connect(honest)
     assert client.latest("ETH-USD").round == now - 5
     stream = client.stream(*PAIRS)
     assert take(stream) == [("ETH-USD", now - 5)]
     honest.prices = sign_prices(way[-1], now - 4)
+    honest.unknown_pairs = set()
     assert take(stream, 2) == [(pair, now - 4) for pair in PAIRS]
 
 

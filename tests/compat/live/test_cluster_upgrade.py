@@ -37,7 +37,8 @@ def cluster(tmp_path_factory):
 
 
 def build_images(source, tag):
-    base = os.environ.get("PYTHON_IMAGE")
+    # The release needs the Python that it was written for, which its Dockerfiles name by default.
+    base = os.environ.get("OLDER_PYTHON_IMAGE")
     options = ("--build-arg", f"PYTHON_IMAGE={base}") if base else ()
     for part in ("node", "operator"):
         image = f"{images.REPOSITORY}/{part}:{tag}"
@@ -90,18 +91,17 @@ def read_pods(network):
 
 
 def test_upgrade_and_the_documented_rollback_lose_no_round(cluster, old_chart, network, tmp_path):
-    # For a band, the last release checks the image in a Job.
     network.apply(make_network(pairs=[{"name": "ETH-USD", "band": True}]))
     network.wait()
     document = network.get_document()
     identities = network.read_identities()
     network.database.wait_for_price(after=int(time.time()))
+    assert list_tags(network) == [LAST_RELEASE] * 4
     first = get_round()
 
     deploy(cluster, CHART, images.NODE.tag)
     network.wait_for_upgrade()
     assert list_tags(network) == [images.NODE.tag] * 4
-    assert "-check-" not in network.kubectl("get", "jobs")
     network.database.wait_for_price(after=int(time.time()))
 
     environ = {
@@ -128,7 +128,7 @@ def test_stop_survives_an_upgrade(cluster, network):
     network.apply(make_network())
     network.wait()
     feed = make_source("feed")
-    network.patch_spec(price={"sources": [feed | {"scale": "100"}], "maxRolloutChange": "5%"})
+    network.patch_spec(price={"sources": [feed | {"scale": "100"}]})
     broken, _ = network.wait_for_stop()
 
     deploy(cluster, CHART, images.NODE.tag)

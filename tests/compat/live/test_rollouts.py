@@ -14,15 +14,14 @@ pytestmark = pytest.mark.long
 SEEDS = 40
 
 
-def run_stories(tree, *limit):
+def run_stories(tree):
     path = f"{tree.environment()['PYTHONPATH']}:{ROOT / 'tests'}"
-    output = tree.python("-m", "support.kube.stop_stories", str(SEEDS), *limit, PYTHONPATH=path)
+    output = tree.python("-m", "support.kube.stop_stories", str(SEEDS), PYTHONPATH=path)
     return json.loads(output)
 
 
 def test_no_sequence_costs_more_prices_or_delays_a_repair(tmp_path):
-    # With the same limit as this version's default, because checking prices can delay a repair.
-    before = run_stories(extract_release(LAST_RELEASE, tmp_path), "5%")
+    before = run_stories(extract_release(LAST_RELEASE, tmp_path))
     after = run_stories(CURRENT)
     for kind in ("mistakes", "repairs"):
         for seed, (old, new) in enumerate(zip(before[kind], after[kind], strict=True)):

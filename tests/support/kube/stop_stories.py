@@ -1,9 +1,8 @@
 """Generated sequences in which a bad edit meets further faults, or in which a repair must arrive.
 
 A seed gives the same sequence whatever the operator does, so releases can be compared: this module
-prints the outcomes of its first N seeds as JSON. A second argument sets `maxRolloutChange`. The
-reconciler and the pricing rules are real, and the operator restarts before every step. All else is
-imitated by `FaultyCluster`.
+prints the outcomes of its first N seeds as JSON. The reconciler and the pricing rules are real,
+and the operator restarts before every step. All else is imitated by `FaultyCluster`.
 """
 
 from __future__ import annotations
@@ -116,18 +115,18 @@ class Story:
         return self.outcome
 
 
-async def _begin(seed, limit):
+async def _begin(seed):
     rng = random.Random(seed)  # noqa: S311  # seeded
     nodes = ENOUGH_MEMORY["nodes"] | {"count": rng.choice([3, 4, 4, 7])}
-    return Story(await start(limit=limit, nodes=nodes), rng)
+    return Story(await start(nodes=nodes), rng)
 
 
-async def run_mistake(seed, limit=None):
+async def run_mistake(seed):
     """Give a working network a bad edit, disturb it, and then revert or correct the edit."""
-    story = await _begin(seed, limit)
+    story = await _begin(seed)
     cluster = story.cluster
     story.edit_wrongly()
-    while not cluster.restarts:  # the last release's image check can come first
+    while not cluster.restarts:
         await story.step()
     weights = {
         story.edit_wrongly: 2,
@@ -151,9 +150,9 @@ async def run_mistake(seed, limit=None):
     return await story.finish(lambda: cluster.conditions["Ready"]["status"] == "True")
 
 
-async def run_repair(seed, limit=None):
+async def run_repair(seed):
     """Make an edit that cannot finish, disturb the network, and then have members need the edit."""
-    story = await _begin(seed, limit)
+    story = await _begin(seed)
     cluster = story.cluster
     first, second = story.rng.sample(range(story.count), 2)
     weights = {story.edit_harmlessly: 1, story.miss_responses: 2, story.run_round: 3}
@@ -179,11 +178,11 @@ async def run_repair(seed, limit=None):
     return await story.finish(lambda: {*map(cluster.get_vendor, range(story.count))} == {"b"})
 
 
-async def _run_all(count, limit=None):
+async def _run_all(count):
     runs = {"mistakes": run_mistake, "repairs": run_repair}
-    return {name: [asdict(await run(n, limit)) for n in range(count)] for name, run in runs.items()}
+    return {name: [asdict(await run(n)) for n in range(count)] for name, run in runs.items()}
 
 
 if __name__ == "__main__":
     logging.disable()
-    json.dump(asyncio.run(_run_all(int(sys.argv[1]), *sys.argv[2:])), sys.stdout)
+    json.dump(asyncio.run(_run_all(int(sys.argv[1]))), sys.stdout)

@@ -4387,7 +4387,7 @@ spec:
         description: The maintenance_failed log events give the cause, such as a missing privilege.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMaintenanceFailing.md
     - alert: GossipPriceMaintenanceBlocked
-      expr: max by (namespace, app_kubernetes_io_instance, reason) (gossip_price_maintenance_blocked{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+      expr: max by (namespace, app_kubernetes_io_instance) (gossip_price_maintenance_blocked{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMaintenanceBlocked",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
         (gossip_price_store_up{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4398,7 +4398,7 @@ spec:
         severity: warning
         network_job: prices/treasury-nodes
       annotations:
-        summary: 'Database maintenance is blocked: {{ $labels.reason }}.'
+        summary: Database maintenance is blocked by an old schema.
         description: Run gossip-price migrate.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceMaintenanceBlocked.md
     - alert: GossipPriceQuorumLost

@@ -51,7 +51,7 @@ _NINE_GIB: Final = {(CAPACITY, "a", ""): f"{9 * 2**30}+0x60"}
 _USED: Final = ("journal_used_bytes", "a", "")
 _JOURNAL: Final = {("journal_capacity_bytes", "a", ""): "900000000+0x70"}
 _LAG: Final = ("maintenance_lag_seconds", "a", 'task="compaction"')
-_OLD_SCHEMA: Final = ("maintenance_blocked", "a", 'reason="old_schema"')
+_OLD_SCHEMA: Final = ("maintenance_blocked", "a", "")
 _TERMINATING: Final = ("operator_claim_terminating", "a", 'network="prices/eth"')
 _HISTORY_LOST: Final = ("operator_history_lost", "a", 'network="prices/eth"')
 _BACKUP_DUE: Final = ("operator_backup_overdue_timestamp_seconds", "a", 'network="prices/eth"')
@@ -328,13 +328,13 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         ),
     ),
     "GossipPriceMaintenanceBlocked": (
-        Case("nobody migrates", {_OLD_SCHEMA: "1+0x70"}, at=61, fires=({"reason": "old_schema"},)),
+        Case("nobody migrates", {_OLD_SCHEMA: "1+0x70"}, at=61, fires=_NETWORK),
         Case("a late migration", {_OLD_SCHEMA: "1+0x25 0+0x40"}, at=61),
         Case(
             "worse: the database goes down",
             {_OLD_SCHEMA: "1x61 0x3", _STORE_UP: "1x61 0x3"},
             64,
-            ({"reason": "old_schema"},),
+            _NETWORK,
         ),
     ),
     "GossipPriceQuorumLost": (

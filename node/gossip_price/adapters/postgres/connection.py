@@ -24,9 +24,8 @@ from gossip_price.ports import StoreUnavailableError
 #: Connection timeout per host, so that an unresponsive host does not block trying the next one.
 CONNECT_TIMEOUT_S: Final = 5.0
 COMMAND_TIMEOUT_S: Final = 10.0
-#: The name in pg_stat_activity, with the schema revision that added the packed tier.
-#: Compaction in 0.7.0 waits while any session has the plain name, `gossip-price`.
-APPLICATION_NAME: Final = "gossip-price r0002"
+#: The name in pg_stat_activity.
+APPLICATION_NAME: Final = "gossip-price"
 MOVED: Final = "the database URL now names another server or database"
 
 #: Client-side libpq options that asyncpg does not know. It would send them to the server, which

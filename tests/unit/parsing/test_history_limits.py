@@ -9,7 +9,6 @@ import pytest
 from gossip_price.config.settings import SettingsError, load_settings
 from gossip_price.parsing.history_limits import format_age, parse_compact_after, parse_retention
 from gossip_price.spec.parse import SpecError, make_resource, parse_network
-from gossip_price_operator.manifests.crd import make_spec_schema
 from gossip_price_operator.resources.migration import get_migration_name
 from gossip_price_operator.resources.node import make_node
 from support.kube.operator_cases import make_inputs
@@ -83,10 +82,6 @@ def test_empty_history_changes_no_pod(history: dict[str, Any] | None) -> None:
     before, after = make_inputs(), make_inputs({"history": history})
     assert make_node(before, 0) == make_node(after, 0)
     assert get_migration_name(before) == get_migration_name(after)
-
-
-def test_crd_adds_no_history_that_an_older_operator_would_reject() -> None:
-    assert "default" not in make_spec_schema()["properties"]["history"]
 
 
 def test_retention_alone_reaches_nodes_of_an_external_database_and_reruns_the_migration() -> None:

@@ -219,7 +219,7 @@ async def test_invalid_manifest_does_not_admit_a_pair_without_rules(member):
     assert member.watch.is_invalid
 
 
-async def test_released_unit_says_that_it_needs_a_restart(member):
+async def test_manifest_given_as_a_credential_needs_a_restart(member):
     member.start(CREDENTIALS_DIRECTORY=str(member.path.parent))
     member.chain = BOTH
     assert (member.poll(), member.poll()) == (["manifest_needs_restart"], [])

@@ -25,7 +25,6 @@ _REPORT_TABLES: Final = (
     "CREATE TABLE handovers (epoch BLOB, member INTEGER, signature BLOB NOT NULL,"
     " PRIMARY KEY (epoch, member)) WITHOUT ROWID",
 )
-# An older release compares this text and its order literally, which matters for a rollback.
 _VERSION_2: Final = (
     "CREATE TABLE meta (name TEXT PRIMARY KEY, value NOT NULL) WITHOUT ROWID",
     *_REPORT_TABLES,

@@ -1,7 +1,7 @@
 """The journal's votes, and its record of the rounds whose votes it has deleted.
 
-The `meta` row `forgotten_before` is the lower bound that an older release enforces and raises. It
-always covers the more exact row `pruned_votes`, so that a rollback is safe.
+The `meta` row `forgotten_before` is a lower bound, and the only record in an older journal. It
+always covers the more exact row `pruned_votes`, and replaces that row if it is damaged.
 """
 
 from __future__ import annotations

@@ -47,7 +47,7 @@ def test_pruning_by_a_wrong_clock_refuses_only_the_deleted_rounds(journal: Sqlit
             journal.write([make_vote(round_, 4)])
 
 
-def test_bound_for_a_rollback_covers_every_deleted_vote(tmp_path: Path) -> None:
+def test_lower_bound_covers_every_deleted_vote(tmp_path: Path) -> None:
     with closing(open_journal(tmp_path / "journal.db")) as journal:
         journal.write([make_vote(NOW, 1), Forget(AHEAD)])
     with closing(sqlite3.connect(tmp_path / "journal.db")) as connection:

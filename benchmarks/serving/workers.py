@@ -121,7 +121,7 @@ def measure_workers(rig: Rig) -> None:
     """Print the errors, requests and delays of WORKERS processes that start at the same time."""
     port = find_free_ports(MEMBERS + 1)
     urls = [f"http://127.0.0.1:{port + number + 1}" for number in range(MEMBERS)]
-    feed_command = (sys.executable, "-m", "gossip_price", "feed", *PRICED)
+    feed_command = (sys.executable, "-m", "gossip_price", "feed", "--pairs", ",".join(PRICED))
     with ExitStack() as stack:
         feed = stack.enter_context(run_process(*feed_command, tree=CURRENT))
         feed_url = next(iter(feed.stdout or ())).strip()

@@ -12,7 +12,7 @@ import pytest
 def test_feed_prints_url_first_and_exits_0_on_sigterm() -> None:
     process = subprocess.Popen(
         [sys.executable, "-m", "gossip_price", "feed", "--seed", "1", "--start", "ETH-USD=2000",
-         "--volatility", "0", "FOO-BAR"],
+         "--volatility", "0", "--pairs", "FOO-BAR"],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,

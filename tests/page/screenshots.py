@@ -19,7 +19,6 @@ from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
 from gossip_price import __version__
-from gossip_price.network.protocols import advertise_protocol
 from page.chromium import TIMEOUT_MS, launch_chromium, make_clock_script
 from support.api.fake_node import INTERVAL_S, INTO_ROUND_MS, UNSETTLED, FakeNode, format_ms
 
@@ -120,7 +119,7 @@ async def capture(browser: Browser, shot: Screenshot, directory: Path) -> None:
     node = FakeNode(deviations=shot.deviations, pairs=shot.pairs)
     node.simulated = True
     node.names = dict(enumerate(("Acme", "Globex", "Initech", "Umbrella")))
-    node.versions = [advertise_protocol(__version__)] * len(node.versions)
+    node.versions = [__version__] * len(node.versions)
     node.prices[2]["price"] += "1"
     node.add_source_result("coinbase", "2934.31", ratio=0.0, latencyMs=84)
     node.add_source_result("kraken", "2934.6", ratio=0.0001, latencyMs=102)

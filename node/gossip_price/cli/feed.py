@@ -25,7 +25,6 @@ def configure(parser: argparse.ArgumentParser) -> None:
     add_pairs_option(
         parser, "whose currencies to include in every response", "only the built-in currencies"
     )
-    parser.add_argument("listed", nargs="*", type=str.upper, help=argparse.SUPPRESS)  # as --pairs
     parser.add_argument("--network", type=Path, help=argparse.SUPPRESS)  # for `up`
     parser.add_argument(
         "--host", default="127.0.0.1", help="address to listen on (default: %(default)s)"
@@ -67,7 +66,7 @@ def run(options: argparse.Namespace) -> int:
     try:
         starts = dict(DEFAULT_STARTS)
         starts.update(parse_start(text.upper()) for text in options.start)
-        listed = parse_currencies([*options.pairs, *options.listed])
+        listed = parse_currencies(options.pairs)
         walk = Walk(starts, listed=listed, seed=options.seed, volatility=options.volatility)
         return asyncio.run(_serve(f"{options.host}:{options.port}", walk, options.network))
     except ValueError as error:

@@ -15,8 +15,8 @@ from gossip_price.formats.price_json import PriceFormatError
 
 #: Maximum number of characters quoted from a node's error response.
 _ERROR_LENGTH_MAX: Final = 400
-#: Fields, in lower case, that `/prices/latest` of 0.7.0 repeats at the top level for one price.
-#: Scripts may rely on them, so they must be verified too.
+#: Fields, in lower case, that a response saved from `/prices/latest` of 0.7.0 repeats at the top
+#: level for one price. Scripts may rely on them, so they must be verified too.
 _REPEATED: Final = frozenset(
     {"id", "pair", "price", "time", "observedat", "networkid", "report", "proof", "signatures"}
 )

@@ -66,8 +66,9 @@ class PriceFormatError(ValueError):
 class GivenPrice(msgspec.Struct, frozen=True):
     """An unverified price read from JSON, together with the fields that accompanied it.
 
-    `time`, its deprecated alias `observed_at`, and `observed` are unsigned JSON values, UNSET if
-    omitted. `written_price` and `written_band` are the JSON that price and band were read from.
+    `time`, `observed_at` and `observed` are unsigned JSON values, UNSET if omitted. Responses saved
+    from releases up to 0.8.0 repeat `time` as `observed_at`. `written_price` and `written_band` are
+    the JSON that price and band were read from.
     """
 
     price: Price

@@ -31,7 +31,7 @@ from starlette.routing import Route
 
 from gossip_price.adapters.network_file import read_network
 from gossip_price.api.http.server import AppServer
-from gossip_price.network.document import PAIR_PATTERN, SYMBOL_PATTERN, DocumentError
+from gossip_price.network.document import SYMBOL_PATTERN, DocumentError
 
 #: The name of the source through which `up` reads this feed.
 SOURCE_NAME: Final = "simulated"
@@ -65,12 +65,7 @@ _Draw = Callable[[int, int], tuple[list[float], list[float]]]
 
 
 def parse_currencies(pairs: Sequence[str]) -> tuple[str, ...]:
-    """Return the currencies of pairs such as ETH-USD. Raises ValueError."""
-    for pair in pairs:
-        if PAIR_PATTERN.fullmatch(pair) is None:
-            raise ValueError(
-                f"PAIR: got {pair[:60]!r}, expected BASE-QUOTE in upper case, e.g. ETH-USD"
-            )
+    """Return the currencies of pairs such as ETH-USD."""
     return tuple(currency for pair in pairs for currency in pair.split("-"))
 
 

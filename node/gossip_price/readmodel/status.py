@@ -16,7 +16,6 @@ from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.formats.rfc3339 import format_s
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
-from gossip_price.network.protocols import LEVEL_BANDS
 from gossip_price.network.status_response import (
     NO_ADDRESS,
     OUTLIER_AFTER_S,
@@ -192,8 +191,6 @@ class StatusBoard:
                     pair=pair,
                     price=format_price(price),
                     id="0x" + compute_price_id(settled.id, compute_leaf(pair, price)).hex(),
-                    # Format 1 clients divide the price by 10^decimals.
-                    decimals=0,
                     round=settled.round,
                     signers=settled.signers,
                     time=settled.time,
@@ -233,7 +230,6 @@ class StatusBoard:
             address=self._me.address,
             peer_id=self._me.peer_id,
             version=self._me.version,
-            protocol=LEVEL_BANDS,
             transport=self._me.transport.value,
             epoch=_name_epoch(newest),
             proven_epoch=None if proven is None else _name_epoch(proven),

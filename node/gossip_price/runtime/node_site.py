@@ -132,7 +132,6 @@ class NodeSite:
                 machine,
                 live.get_deviations(),
                 is_simulated=is_simulated if get_sources is None else get_sources()[0].simulated,
-                describe_observations=live.describe_observations,
                 disagreement=live.get_disagreement(),
             )
 

@@ -27,7 +27,6 @@ from gossip_price.api import (
 )
 from gossip_price.core.machine import Machine
 from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
-from gossip_price.formats.responses.network import MemberSeen
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
 from gossip_price.network.status_response import Disagreement, StatusDegraded, StatusNetworkFile
@@ -116,7 +115,6 @@ def gather(
     deviations: Mapping[bytes, Deviation] = MappingProxyType({}),
     *,
     is_simulated: bool | None,
-    describe_observations: Callable[[bytes], list[MemberSeen]] = lambda _member: [],
     disagreement: Disagreement | None = None,
 ) -> NetworkFacts:
     """Collect this node's current view of the network. `machine` is None on a bootstrap node."""
@@ -134,7 +132,6 @@ def gather(
         completeness=COMPLETE if machine is None else machine.describe_completeness(now),
         store=None if machine is None else machine.store,
         deviations=deviations,
-        describe_observations=describe_observations,
         connections=context.transport.get_connections(),
         problems=context.find_problems(),
         disagreement=disagreement,

@@ -2,8 +2,7 @@
 
 It follows docs/reference/api.md and serves the real dashboard. Prices are signed with
 deterministic test keys, so a browser can verify them. The clock starts at a fixed time and advances
-in real time, but events occur only when a test triggers them. Deprecated lists stay empty because
-the dashboard must not read them.
+in real time, but events occur only when a test triggers them.
 """
 
 from __future__ import annotations
@@ -30,7 +29,6 @@ from gossip_price.formats.responses.network import Network
 from gossip_price.network.bands import compute_confidence, find_bands, name_edges, omit_edges
 from gossip_price.network.document import Document
 from gossip_price.network.keys import format_address
-from gossip_price.network.protocols import advertise_protocol
 from gossip_price.network.status_response import StatusDatabase, StatusSources
 from gossip_price.proofs.handover import Handover
 from gossip_price.proofs.proof import format_price
@@ -108,7 +106,7 @@ class FakeNode:
         self.isolated: list[int] = []
         self.deaf: list[int] = []
         self.relays: list[int] = []
-        self.versions = [advertise_protocol("0.1.0")] * members
+        self.versions = ["0.1.0"] * members
         #: The age in seconds of each pair's last price, if the pair has stopped.
         self.stopped: dict[str, int] = {}
         #: Longer than a real node's, because no price arrives while a slow test runs.
@@ -190,7 +188,6 @@ class FakeNode:
         settled_ms = 1000 * (report.round + 2 + SETTLE_S)
         return make_price(row, self.document) | {
             **({"band": _describe_band(row, *edges)} if edges else {}),
-            "observedAt": format_ms(1000 * report.round),
             "storedAt": format_ms(settled_ms + 200) if stored else None,
             "state": "stored" if stored else "settled",
         }
@@ -412,7 +409,6 @@ class FakeNode:
                 "hash": "0x" + self.document.hash.hex(),
                 "start": format_ms(1000 * self.document.start),
             },
-            "mode": "Rounds",
             "interval": INTERVAL_S,
             "minimumSigners": needed,
             "settle": SETTLE_S,
@@ -495,7 +491,6 @@ class FakeNode:
             "clockOffsetMs": 0 if index == 0 else (-1) ** index * 7 * index,
             "peers": [one for one in others if one not in self.silent],
             "database": self.database if index == 0 else True,
-            "observations": [],
             "deviation": {
                 "pair": self.pair,
                 "ratio": self.deviations.get(index, 0.0001),
@@ -531,8 +526,6 @@ class FakeNode:
             "observed": [],
             "reports": [],
             "pair": self.pair,
-            "observations": [],
-            "proposals": [],
         }
 
     def _make_report(self, index: int, price: str, members: list[int], state: str) -> Json:

@@ -16,7 +16,6 @@ from prometheus_client import CollectorRegistry
 from gossip_price.api import make_app
 from gossip_price.core import events as ev
 from gossip_price.network.keys import format_address
-from gossip_price.network.protocols import advertise_protocol
 from gossip_price.network.status_response import StatusEvidence
 from gossip_price.ports import Connection, StoreUnavailableError
 from gossip_price.readmodel.status import Self
@@ -139,7 +138,7 @@ class MonitoredWorld(World):
         # These caches expire in real time.
         monkeypatch.setattr("gossip_price.api.routes.network.CACHE_FACTOR", 0)
         monkeypatch.setattr("gossip_price.readmodel.own_verdict.VERDICT_CACHE_S", 0)
-        super().__init__(network, version=advertise_protocol("test"))
+        super().__init__(network, version="test")
         self.replica = self.add_listener(b"\x07" * 32).index
         self._bootstrap = Bootstrap(self)
 

@@ -175,7 +175,6 @@ def test_rejects_invalid_start_with_an_example(text: str) -> None:
     ("arguments", "code", "message"),
     [
         (["--start", "ETH=1"], 2, "--start: got 'ETH=1'"),
-        (["ETH"], 2, "PAIR: got 'ETH', expected BASE-QUOTE"),
         (["--volatility", "2"], 2, "volatility: got 2.0, expected 0 to 1"),
         (["--port", "70000"], 2, "invalid listen address '127.0.0.1:70000'"),
     ],

@@ -45,7 +45,6 @@ async def test_status_after_restart_shows_newest_settled_price_from_journal(
     (price,) = await read_status_prices(node)
     (row,) = NETWORK.rows(REPORTS[2])
     assert price == {
-        "decimals": 0,
         "pair": PAIR,
         "round": row.report.round,
         "price": "2500",

@@ -50,12 +50,6 @@ def read_price_options(parameters: Parameters) -> PriceOptions:
     )
 
 
-def describe_price(price: FoundPrice, *, is_brief: bool = False) -> dict[str, Any]:
-    """Return a price as JSON-compatible values."""
-    mapping = price.to_mapping(is_brief=is_brief)
-    return mapping | {"observedAt": mapping["time"]}
-
-
 def encode_price(price: FoundPrice, *, is_brief: bool) -> Sequence[bytes]:
     """Return the parts of a price's JSON, which refer to the epoch without copying it."""
     return next(encode_prices((price,), is_brief=is_brief))
@@ -73,7 +67,7 @@ def encode_prices(prices: Iterable[FoundPrice], *, is_brief: bool) -> Iterator[S
         )  # fmt: skip
         if shared != described:
             described = shared
-            mapping = describe_price(price, is_brief=is_brief)
+            mapping = price.to_mapping(is_brief=is_brief)
             mapping.pop("document", None)
         else:
             mapping["id"] = "0x" + row.id.hex()

@@ -53,8 +53,7 @@ function formatMembers({ members }, addresses) {
 
 /** A member's name at the start of the sentence stays as it is written. */
 function describeEpochChange({ members, networkFile }) {
-  // During a rollout, a node of the previous release may answer this page's requests.
-  const text = networkFile.namedSummary ?? networkFile.summary;
+  const text = networkFile.namedSummary;
   const startsWithName = members.some(({ name }) => name && text.startsWith(name));
   return startsWithName ? `${text}.` : toSentence(text);
 }

@@ -64,7 +64,7 @@ const readPrice = objectOf({
   pair: unchanged,
   price: unchanged,
   time: unchanged,
-  observedAt: unchanged,
+  observedAt: unchanged, // a copy of `time` in responses saved from releases up to 0.8.0
   networkId: readHex,
   report: objectOf({ epoch: readHex, round: readInteger, prices: readHex }),
   proof: listOf(readHex),

@@ -9,17 +9,14 @@ from msgspec import Meta, field
 from gossip_price.network.status_response import (
     Address,
     Count,
-    Decimal,
     EpochName,
     Hash,
     LatestDisagreement,
     Pair,
     ResponseBody,
     Role,
-    Round,
     StatusNetworkFile,
     Time,
-    deprecated,
 )
 
 FaultKind = Literal[
@@ -60,14 +57,6 @@ class Deviation(ResponseBody):
     ]
 
 
-class MemberSeen(ResponseBody):
-    """A member's latest observation of a pair."""
-
-    pair: Pair
-    round: Round
-    price: Decimal
-
-
 class NetworkMember(ResponseBody):
     """A member, as described by its latest heartbeat and by this node's own measurements."""
 
@@ -104,7 +93,6 @@ class NetworkMember(ResponseBody):
     deviation: Annotated[
         Deviation | None, Meta(description="Null if the member observed no price.")
     ]
-    observations: Annotated[list[MemberSeen], deprecated("use `observed` of `/api/v1/rounds`")]
     name: Annotated[
         str | None, Meta(description="This node's own label for the member. It is not signed.")
     ] = None
@@ -191,7 +179,6 @@ class Network(ResponseBody):
         Meta(description="Whether this node uses simulated prices. Null if it has no sources."),
     ]
     epoch: EpochStart
-    mode: Annotated[Literal["Rounds"], deprecated("there is only one mode")]
     interval: Annotated[int, Meta(ge=1, description="Seconds between rounds.")]
     minimum_signers: Annotated[int, Meta(ge=1)]
     settle: Annotated[int, Meta(ge=1, description="Seconds to wait for more signatures.")]

@@ -16,7 +16,6 @@ from gossip_price.network.status_response import (
     ResponseBody,
     Round,
     Time,
-    deprecated,
 )
 
 RoundState = Literal["observing", "signing", "proven", "settled", "stored", "lost"]
@@ -48,21 +47,6 @@ class ReportSeen(ResponseBody):
     ]
 
 
-class Proposal(ReportSeen):
-    """A report that has a price for the pair."""
-
-    price: Decimal
-    proposer: Address
-    needed: Annotated[int, Meta(ge=1, description="Signatures required for a quorum.")]
-
-
-class SeenPrice(ResponseBody):
-    """A price that one member observed."""
-
-    member: Address
-    price: Decimal
-
-
 class RoundSeen(ResponseBody):
     """The progress of one round, as seen by this node."""
 
@@ -76,8 +60,6 @@ class RoundSeen(ResponseBody):
     reports: Annotated[
         list[ReportSeen], Meta(description="One report, or several if the vote was split.")
     ]
-    observations: Annotated[list[SeenPrice], deprecated("use `observed`")]
-    proposals: Annotated[list[Proposal], deprecated("use `reports`")]
 
 
 class RoundList(ResponseBody):

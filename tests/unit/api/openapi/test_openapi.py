@@ -135,7 +135,6 @@ async def test_round_network_and_event_data_match_schema_throughout_a_run() -> N
             NETWORK.document.addresses[0],
             presences=machine.describe_presence(now),
             deviations=world.board.get_deviations(),
-            describe_observations=world.board.describe_observations,
             connections=[Connection(NETWORK.document.members[1].peer_id, True, 1, 1.5)],
             problems={"clock": "behind"},
         )

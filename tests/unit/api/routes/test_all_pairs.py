@@ -1,4 +1,4 @@
-"""Deprecated response fields, and requests for the rounds and events of all pairs."""
+"""Requests for the rounds and events of all pairs."""
 
 from __future__ import annotations
 
@@ -9,9 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from msgspec import to_builtins
 
-from gossip_price.api.openapi.document import make_openapi
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from support.api.api_node import ApiNode, connect
 from support.protocol.networks import PRICE, make_network
@@ -49,25 +47,13 @@ async def test_latest_prices_have_no_top_level_price(node: ApiNode) -> None:
     assert list(await get(node, "prices/latest")) == ["prices", "missing"]
     latest = await get(node, "prices/latest?pair=ETH-USD")
     assert list(latest) == ["prices"]
-    assert latest["prices"][0]["observedAt"] == latest["prices"][0]["time"]
-
-
-def test_deprecated_fields_are_optional_in_the_schema() -> None:
-    is_required = {
-        name: name in schema["required"]
-        for schema in make_openapi()["components"]["schemas"].values()
-        for name, field in schema.get("properties", {}).items()
-        if field.get("deprecated")
-    }
-    names = ("observedAt", "observations", "proposals", "mode", "decimals")
-    assert is_required == dict.fromkeys(names, False)
 
 
 async def test_rounds_without_a_pair_list_every_pair(node: ApiNode) -> None:
     btc, eth = (await get(node, "rounds"))["rounds"]
-    assert (btc["pair"], btc["observations"], btc["proposals"]) == ("BTC-USD", [], [])
-    assert (eth["pair"], eth["observations"]) == ("ETH-USD", [{"member": MEMBER, "price": "2500"}])
-    assert eth["proposals"] == [eth["reports"][0] | {"proposer": MEMBER, "needed": 3}]
+    assert (btc["pair"], btc["observed"]) == ("BTC-USD", [{"member": MEMBER, "price": None}])
+    assert (eth["pair"], eth["observed"]) == ("ETH-USD", [{"member": MEMBER, "price": "2500"}])
+    assert [one["reports"][0]["price"] for one in (btc, eth)] == [None, "2500"]
     assert (await get(node, "rounds?limit=1"))["rounds"] == [btc]
 
 
@@ -91,9 +77,3 @@ def test_resuming_after_any_event_misses_none(node: ApiNode) -> None:
     assert len(events) == 8
     for position, (number, _, _) in enumerate(events):
         assert read_events(node, number) in (events[position:], events[position + 1 :])
-
-
-def test_member_observations_list_only_priced_pairs(node: ApiNode) -> None:
-    observed, silent = map(node.board.describe_observations, DOCUMENT.addresses[:2])
-    assert to_builtins(observed) == [{"pair": "ETH-USD", "round": DOCUMENT.start, "price": "2500"}]
-    assert silent == []

@@ -96,7 +96,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 190
     steps:
+      # The one-server upgrade test extracts the last release from the history.
       - uses: actions/checkout@v7
+        with: { fetch-depth: 0 }
       - uses: actions/setup-python@v6
         with: { python-version-file: .python-version }
       - uses: actions/setup-node@v7

@@ -22,6 +22,7 @@ _PIP_INSTALL: Final = ("install", "--disable-pip-version-check", "--no-compile",
 _VARIABLES: Final = {
     "index-url": "UV_DEFAULT_INDEX",
     "find-links": "UV_FIND_LINKS",
+    "build-constraint": "UV_BUILD_CONSTRAINT",
     "cert": "SSL_CERT_FILE",
     "client-cert": "SSL_CLIENT_CERT",
     "timeout": "UV_HTTP_TIMEOUT",

@@ -25,14 +25,15 @@ from install_packages import (
 )
 
 CONSTRAINTS: Final = Path("constraints.txt")
-#: The pins must install on every release of Python 3.13.
-_TARGET: Final = ("--python-version", "3.13.0", "--python-platform", "linux")
+#: Some releases have wheels for older Pythons only, and no source.
+_TARGET: Final = ("--python-version", "3.15", "--python-platform", "linux")
 REQUIREMENTS: Final = (
     "pyproject.toml",
     "scripts/website/requirements.txt",
     "tests/foundry/slither-requirements.txt",
 )
-_TOOLS: Final = ("uv", *SBOM_TOOLS)
+#: The tools that scripts install, and what only Python 3.13 needs.
+_OTHERS: Final = ("uv", *SBOM_TOOLS, "backports.zstd")
 #: Slither declares an older web3, but is installed without it: see its requirements file.
 _OVERRIDE: Final = "web3>=8,<9"
 
@@ -45,7 +46,7 @@ def resolve(previous: str, packages: Sequence[str]) -> str | None:
     upgrade = [f"--upgrade-package={name}" for name in packages] or ["--upgrade"]
     with tempfile.TemporaryDirectory() as directory:
         tools, override, pins = (Path(directory, name) for name in ("tools", "override", "pins"))
-        tools.write_text("\n".join(_TOOLS))
+        tools.write_text("\n".join(_OTHERS))
         override.write_text(_OVERRIDE)
         pins.write_text(previous)  # uv keeps the versions in its output file, except for upgrades
         is_resolved = install_uv() and run_module(

@@ -35,6 +35,7 @@ jobs:
           create /opt/oldest python=3.13.0 nodejs=26 postgresql=14
           create /opt/postgresql-13 postgresql=13
           echo /opt/oldest/bin >>"$GITHUB_PATH"
+          echo PYTHON=/opt/oldest/bin/python3 >>"$GITHUB_ENV"
       - name: Remove the runner's PostgreSQL, because `up` chooses the newest
         run: sudo rm -rf /usr/lib/postgresql
       - run: make test test-js

@@ -3,8 +3,8 @@
 The module is independent of the oracle protocol; callers supply struct types and values. It follows
 EIP-712 (typed structured data), RFC 6979 (deterministic nonces) and EIP-2 (low s).
 
-Signatures use libsecp256k1, through coincurve. On the Python versions that coincurve does not
-support, `pure_recovery` checks signatures instead, and nothing can use a private key.
+Signatures use libsecp256k1, through coincurve. Where coincurve has no wheel and has not been
+built, `pure_recovery` checks signatures instead, and nothing can use a private key.
 """
 
 from __future__ import annotations

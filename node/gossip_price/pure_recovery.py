@@ -1,4 +1,4 @@
-"""Recovers public keys in pure Python, for the Python versions that coincurve does not support.
+"""Recovers public keys in pure Python, for installations without coincurve.
 
 This code is not constant-time, so it must never get a private key. Recovery uses only public data.
 """

@@ -373,7 +373,7 @@ def test_real_release_installs_and_proves_a_price(checkout, registry, tmp_path):
     # Without local copies, the images can only come from the registry.
     built = f"release-{git(checkout, 'rev-parse', '@')[:12]}"
     run("docker", "rmi", "--no-prune", *(f"gossip-price.test/{part}:{built}" for part in PARTS))
-    tools = VirtualEnvironment(tmp_path / "tools", "cyclonedx-python-lib[json-validation]")
+    tools = VirtualEnvironment.create(tmp_path / "tools", "cyclonedx-python-lib[json-validation]")
     for part in PARTS:
         check_sbom_against_pulled_image(publisher, part, tools)
 
@@ -403,7 +403,7 @@ def test_real_release_installs_and_proves_a_price(checkout, registry, tmp_path):
         network.patch_spec(deletionPolicy="Delete")
         network.wait_condition("Ready", "True")
 
-    installed = VirtualEnvironment(tmp_path / "wheel", publisher.assets / WHEEL)
+    installed = VirtualEnvironment.create(tmp_path / "wheel", publisher.assets / WHEEL)
     files = (tmp_path / "price.json", "--network", tmp_path / "network.json")
     assert json.loads(installed.run("gossip-price", "verify", *files, "--json"))["rows"] == 1
     price = json.loads(price)

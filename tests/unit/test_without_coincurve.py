@@ -1,6 +1,6 @@
 """Where coincurve is missing, the same signatures verify, and nothing handles a private key.
 
-These tests hide coincurve. tests/install/test_newest_python.py uses a Python that really lacks it.
+These tests hide coincurve. tests/install/test_client.py uses an installation that lacks it.
 """
 
 import importlib
@@ -112,7 +112,7 @@ sys.exit(importlib.import_module(sys.argv.pop(1) + ".__main__").main())
         "gossip_price_operator",
     ],
 )
-def test_command_with_keys_names_the_pythons_and_writes_no_key(command, tmp_path):
+def test_command_with_keys_says_how_to_build_it_and_writes_no_key(command, tmp_path):
     make_keys(tmp_path)
     (tmp_path / "password").write_text("secret")
     (tmp_path / "password").chmod(0o600)
@@ -124,7 +124,7 @@ def test_command_with_keys_names_the_pythons_and_writes_no_key(command, tmp_path
     )
     (line,) = done.stderr.splitlines()
     assert (done.returncode, done.stdout) == (2, "")
-    assert "needs Python 3.13" in line
+    assert line.endswith(" -m gossip_price.install_coincurve")
     assert {path for path in tmp_path.rglob("*.*") if path.name != ".lock"} == before
 
 

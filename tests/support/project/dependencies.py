@@ -44,6 +44,9 @@ def map_modules():
 
 
 def list_hidden(extras):
-    """Return the installed modules that an installation with only `extras` would lack."""
-    available = resolve(extras) | {"gossip-price", "pip"}
+    """Return the installed modules that an installation with only `extras` would lack.
+
+    That installation has coincurve, as it has after `install_coincurve`.
+    """
+    available = resolve(extras) | {"gossip-price", "pip", "coincurve"}
     return [module for module, names in map_modules().items() if not names & available]

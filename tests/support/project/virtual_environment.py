@@ -9,13 +9,19 @@ TIMEOUT_S = 900
 
 
 class VirtualEnvironment:
-    def __init__(self, path, *requirements, python=sys.executable):
+    def __init__(self, path):
         self.path = path
         ignored = ("GP_", "GPO_", "PYTHON", "PIP_CONSTRAINT", "VIRTUAL_ENV")
         self.environ = {k: v for k, v in os.environ.items() if not k.startswith(ignored)}
         self.environ["PIP_COMPILE"] = "false"  # most installed modules are never imported
-        subprocess.run([python, "-m", "venv", path], env=self.environ, check=True)
-        self.run("python", "-m", "pip", "install", *requirements)
+
+    @classmethod
+    def create(cls, path, *requirements, python=sys.executable):
+        """Create the environment, and install `requirements` with plain pip."""
+        created = cls(path)
+        subprocess.run([python, "-m", "venv", path], env=created.environ, check=True)
+        created.run("python", "-m", "pip", "install", *requirements)
+        return created
 
     def start(self, program, *arguments, **environ):
         """Start an installed program, with both output streams on one pipe."""
@@ -38,7 +44,7 @@ class VirtualEnvironment:
         assert process.returncode == code, output
         return output
 
-    def install_missing_extra(self, program, *arguments):
-        """Run a program whose extra is missing, then the install command that it prints."""
+    def install_missing(self, program, *arguments):
+        """Run a program that lacks an extra or coincurve, then the command that it prints."""
         (line,) = self.run(program, *arguments, code=2).splitlines()
         self.run(*shlex.split(line.partition("; run: ")[2]))

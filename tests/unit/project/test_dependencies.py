@@ -7,6 +7,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
+from gossip_price import install_coincurve
 from support.project.dependencies import (
     PROJECT,
     ROOT,
@@ -38,6 +39,7 @@ def test_every_imported_package_is_declared(directory, extras):
     declared = {canonicalize_name(one.name) for one in list_declared(extras)}
     builtin = {"gossip_price", "gossip_price_operator", "gossip_price_simulator"}
     builtin |= sys.stdlib_module_names
+    builtin |= {"backports", "compression"}  # each Python has only one of the two
     imported = set(find_imports(directory)) - builtin
     assert {module for module in imported if not map_modules()[module] & declared} == set()
 
@@ -49,6 +51,10 @@ def test_requirements_are_pinned_within_their_bounds():
     assert resolve(RUNTIME_EXTRAS) <= pins.keys()
     for one in list_declared([*RUNTIME_EXTRAS, "dev"]):
         assert pins[canonicalize_name(one.name)] in one.specifier, one
+
+
+def test_coincurve_is_built_at_its_pinned_version():
+    assert install_coincurve.REQUIREMENT in (ROOT / "constraints.txt").read_text().splitlines()
 
 
 def test_all_includes_every_runtime_extra():

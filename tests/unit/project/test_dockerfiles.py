@@ -12,6 +12,7 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+PYTHON = (ROOT / ".python-version").read_text().strip()
 FILES = ("Dockerfile.node", "Dockerfile.operator")
 #: The instructions that the Dockerfiles may use. Docker's legacy builder supports all of them.
 INSTRUCTIONS = {
@@ -50,7 +51,7 @@ def test_uses_no_buildkit_only_syntax(name: str) -> None:
 @pytest.mark.parametrize("name", FILES)
 def test_every_stage_derives_from_the_configurable_base_image(name: str) -> None:
     instructions = read(name)
-    assert instructions[0] == ("ARG", "PYTHON_IMAGE=python:3.13-slim")
+    assert instructions[0] == ("ARG", f"PYTHON_IMAGE=python:{PYTHON}-slim")
     bases = [rest.split()[0] for word, rest in instructions if word == "FROM"]
     assert len(bases) == 3
     assert set(bases) == {"${PYTHON_IMAGE}", "dependencies"}
@@ -89,13 +90,14 @@ def test_image_has_oci_labels(name: str) -> None:
 def test_pinned_dependencies_are_installed_before_the_source_is_copied(name: str) -> None:
     instructions = read(name)
     copied = [rest for word, rest in instructions if word == "COPY"]
-    first_sources = next(at for at, rest in enumerate(copied) if rest.startswith("node"))
+    first_sources = copied.index("node node")
     before = " ".join(copied[:first_sources])
     assert "pyproject.toml constraints.txt" in before
     installed = [rest for word, rest in instructions if word == "RUN" and " install " in rest]
-    assert len(installed) == 2
-    assert "-c constraints.txt" in installed[0]
-    assert "--no-deps" in installed[1], "the project layer must not install dependencies"
+    coincurve, dependencies, project = installed
+    assert "install_coincurve.py" in coincurve
+    assert "-c constraints.txt" in dependencies
+    assert "--no-deps" in project, "the project layer must not install dependencies"
 
 
 def is_within(one: str, other: str) -> bool:

@@ -3,7 +3,6 @@
 import re
 from pathlib import Path
 
-from gossip_price.system.extras import WITHOUT_COINCURVE
 from support.manual import read_block
 
 
@@ -11,10 +10,9 @@ def read_uv_commands():
     return read_block("guides/host.md", "Install", 2)
 
 
-def test_downloaded_python_is_the_checkouts_and_supports_coincurve():
+def test_downloaded_python_is_the_checkouts():
     version = (Path(__file__).parents[3] / ".python-version").read_text().strip()
     assert set(re.findall(r" (3\.\d+)\b", read_uv_commands())) == {version}
-    assert tuple(map(int, version.split("."))) < WITHOUT_COINCURVE
 
 
 def test_downloaded_python_is_outside_the_directories_that_the_units_hide():

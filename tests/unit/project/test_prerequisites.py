@@ -14,11 +14,13 @@ from gossip_price.localnet.postgres_programs import PLACES
 SCRIPTS = Path(__file__).parents[3] / "scripts"
 UTILITIES = "sh cat cp dirname grep head mkdir mktemp rm sed touch true"
 SYSTEM_PATH = re.compile(r'(?<=[ "])/(?=usr/|opt/|etc/|home/|Applications/)')
-BUILD_TOOLS = ("python3-dev", "python3-venv", "gcc", "libgmp-dev")
+COINCURVE_TOOLS = ("make", "pkg-config", "libffi-dev", "libsecp256k1-dev")
+BUILD_TOOLS = ("python3-dev", "python3-venv", "gcc", "libgmp-dev", *COINCURVE_TOOLS)
 
 PYTHON = """case "$2" in
     *exit*) ;;
     *executable*) echo "$0" ;;
+    *get_python_version*) echo 3.15 ;;
     *get_path*) echo "$ROOT/include" ;;
     *ensurepip*) [ -e "$ROOT/venv" ] ;;
 esac"""
@@ -38,14 +40,20 @@ BREW = """[ "$1" != --prefix ] || { echo "$ROOT/opt/homebrew/opt/$2"; exit; }
 echo "brew $*" >>"$ROOT/calls"; unpack "$@" """
 POSTGRES = "echo 'postgres (PostgreSQL) 18.1'"
 DOWNLOADED_BROWSER = ".venv/browsers/chromium_headless_shell-1/linux64/chrome-headless-shell"
-DOWNLOADED_PYTHON = ".local/share/uv/python/cpython-3.13.1/bin/python3"
+DOWNLOADED_PYTHON = ".local/share/uv/python/cpython-3.15.1/bin/python3"
 PACKAGES = {
     "python3-dev": {"bin/python3": PYTHON, "include/Python.h": ""},
     "python3-venv": {"venv": ""},
-    "python3.13-venv": {"venv": ""},
+    "python3.15-venv": {"venv": ""},
     "pipx": {"bin/pipx": "unpack uv-python"},
     "uv-python": {DOWNLOADED_PYTHON: PYTHON},
     "gcc": {"bin/gcc": GCC},
+    "make": {"bin/make": ""},
+    "pkg-config": {"bin/pkg-config": '[ -e "$ROOT/$1.pc" ]'},
+    "libffi-dev": {"libffi.pc": ""},
+    "libsecp256k1-dev": {"libsecp256k1.pc": ""},
+    "pkgconf": {"bin/pkg-config": '[ -e "$ROOT/$1.pc" ]'},
+    "secp256k1": {"libsecp256k1.pc": ""},
     "git": {"bin/git": ""},
     "curl": {"bin/curl": ""},
     "libgmp-dev": {"include/gmp.h": ""},
@@ -134,7 +142,7 @@ def test_root_installs_only_what_each_purpose_needs(system):
     system.set_up_for_run_and_test()
     system.run("scripts/check-prerequisites pooler")
     assert [call.partition(" install ")[2] for call in system.calls] == [
-        "libgmp-dev python3.13-venv",
+        "libgmp-dev make pkg-config libffi-dev libsecp256k1-dev python3.15-venv",
         "postgresql",
         "git curl chromium-headless-shell fonts-dejavu-core",
         "pgbouncer",
@@ -192,13 +200,24 @@ def test_homebrew_packages_are_found_outside_the_default_paths(system):
     (system.root / "bin/apt-get").unlink()
     system.add("python3-dev", "python3-venv", "gcc", "git", "curl", brew=BREW)
     assert system.set_up_for_run_and_test() == f"{system.root}/{DOWNLOADED_BROWSER}"
-    assert system.calls == ["brew install gmp postgresql@18", "brew install prometheus"]
+    assert system.calls == [
+        "brew install gmp pkgconf secp256k1 postgresql@18",
+        "brew install prometheus",
+    ]
 
 
 def test_fedora_gets_its_own_command(system):
     (system.root / "bin/apt-get").unlink()
     system.add(dnf="")
-    assert "sudo dnf install -y gcc gmp-devel python3.13-devel postgresql-" in system.run(code=1)
+    packages = "gcc gmp-devel make pkgconf libffi-devel libsecp256k1-devel python3.15-devel"
+    assert f"sudo dnf install -y {packages} postgresql-" in system.run(code=1)
+
+
+def test_the_checkouts_python_is_preferred_unless_another_was_requested(system):
+    preferred = "python" + (SCRIPTS.parent / ".python-version").read_text().strip()
+    system.add(*BUILD_TOOLS, "postgresql", **{preferred: PYTHON})
+    assert system.run() == f"{system.root}/bin/{preferred}"
+    assert system.run("PYTHON=python3 scripts/check-prerequisites") == f"{system.root}/bin/python3"
 
 
 def test_an_unsupported_python_is_replaced_unless_it_was_requested(system):

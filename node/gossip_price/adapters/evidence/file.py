@@ -6,15 +6,19 @@ Each call reopens the file, because the journal may delete it at any time (`jour
 from __future__ import annotations
 
 import sqlite3
+import sys
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final
 
-from backports import zstd
-
 from gossip_price.adapters.journal.volume import delete_evidence, locate_evidence, measure_space
 from gossip_price.parsing.quantities import MIB
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
 
 #: The journal takes up to 90% of the same volume.
 VOLUME_PERCENT_MAX: Final = 7

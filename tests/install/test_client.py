@@ -1,9 +1,7 @@
-"""The client on Pythons that coincurve does not support, which come from conda-forge."""
+"""The client, installed without a compiler on a Python for which coincurve has no wheel."""
 
 import json
 import re
-import shutil
-import subprocess
 import tempfile
 from contextlib import ExitStack, contextmanager
 from itertools import islice
@@ -42,19 +40,16 @@ with Client(sys.argv[2:], sys.argv[1]) as client:
 """
 
 
-def install_client(path, version, wheel, *others):
-    """Install the wheel with plain pip, and without building anything, on a conda-forge Python."""
-    assert shutil.which("micromamba"), "install micromamba: https://mamba.readthedocs.io"
-    channel = ("--override-channels", "--channel", "conda-forge")
-    create = ["micromamba", "create", "--yes", "--quiet", "--prefix", path / "python", *channel]
-    subprocess.run([*create, f"python{version}"], timeout=TIMEOUT_S, check=True)
-    requirements = ("--only-binary", ":all:", f"{wheel}[client]", *others)
-    return VirtualEnvironment(path / "venv", *requirements, python=path / "python/bin/python")
+def install_client(path, wheel, *others):
+    """Install the wheel with plain pip, and without building anything."""
+    return VirtualEnvironment.create(path, "--only-binary", ":all:", f"{wheel}[client]", *others)
 
 
 @pytest.fixture(scope="module")
-def newest(wheel, tmp_path_factory):
-    return install_client(tmp_path_factory.mktemp("newest"), ">=3.15", wheel)
+def client(wheel, tmp_path_factory):
+    installed = install_client(tmp_path_factory.mktemp("client"), wheel)
+    assert not list(installed.path.glob("lib/*/site-packages/coincurve")), "run this on 3.15"
+    return installed
 
 
 @contextmanager
@@ -71,43 +66,38 @@ def run_network():
         yield network, Path(data), network.wait_for_event("started")["trusted_hash"]
 
 
-def test_client_and_commands_read_verified_prices(newest):
+def test_client_and_commands_read_verified_prices(client):
     with run_network() as (network, _, trust):
         url = f"http://127.0.0.1:{network.port + 1}"
-        assert newest.run("python", "-c", READ_PRICE, url, trust) == "ETH-USD ETH-USD\nETH-USD\n"
-        price = newest.run("gossip-price", "price", "ETH-USD", "--url", url, "--trust", trust)
+        assert client.run("python", "-c", READ_PRICE, url, trust) == "ETH-USD ETH-USD\nETH-USD\n"
+        price = client.run("gossip-price", "price", "ETH-USD", "--url", url, "--trust", trust)
         assert price.startswith("ETH-USD ")
-        assert "ETH-USD" in newest.run("gossip-price", "explain", "ETH-USD", "--url", url)
-        with newest.start("gossip-price", "status", "--url", url) as status:
+        assert "ETH-USD" in client.run("gossip-price", "explain", "ETH-USD", "--url", url)
+        with client.start("gossip-price", "status", "--url", url) as status:
             # A network that has just started may be degraded, so the exit code varies.
             assert "ETH-USD" in status.communicate(timeout=TIMEOUT_S)[0]
-        newest.run("gossip-price", "export", "prices.jsonl", "--url", url, "--trust", trust)
+        client.run("gossip-price", "export", "prices.jsonl", "--url", url, "--trust", trust)
 
     verify = ("gossip-price", "verify", "prices.jsonl", "--trust", trust, "--json")
-    assert json.loads(newest.run(*verify))["rows"] >= 1
-    file = newest.path / "prices.jsonl"
+    assert json.loads(client.run(*verify))["rows"] >= 1
+    file = client.path / "prices.jsonl"
     text = file.read_text()
     signature = re.findall("0x[0-9a-f]{130}", text)[-1]
     other_v = "1b" if signature.endswith("1c") else "1c"
     file.write_text(text.replace(signature, signature[:-2] + other_v))
-    assert "bad_signature" in newest.run(*verify, code=1)
+    assert "bad_signature" in client.run(*verify, code=1)
 
 
 @pytest.mark.parametrize("command", ["keys new", "node", "up --feed simulated --for 1s"])
-def test_command_with_keys_names_the_supported_pythons(newest, command):
-    (line,) = newest.run("gossip-price", *command.split(), code=2).splitlines()
-    assert "needs Python 3.13" in line
-    assert not list(newest.path.glob("*.key"))
-
-
-def test_pip_refuses_the_node_extra_for_its_python_version(newest, wheel):
-    output = newest.run("python", "-m", "pip", "install", "--dry-run", f"{wheel}[node]", code=1)
-    assert "require a different python version" in output
+def test_command_with_keys_says_how_to_build_coincurve(client, command):
+    (line,) = client.run("gossip-price", *command.split(), code=2).splitlines()
+    assert line.endswith(f"; run: {client.path}/bin/python -m gossip_price.install_coincurve")
+    assert not list(client.path.glob("*.key"))
 
 
 @pytest.mark.long
 def test_web3_program_streams_through_a_key_rotation_beside_a_faulty_node(wheel, tmp_path):
-    installed = install_client(tmp_path, "=3.14", wheel, "web3")
+    installed = install_client(tmp_path, wheel, "web3")
     keys = tmp_path / "new-member"
     new = json.loads(run_command("keys", "new", "--data", str(keys), "--json").stdout)
     with ExitStack() as stack:

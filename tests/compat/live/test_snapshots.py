@@ -10,7 +10,7 @@ from compat.surface import describe_version, find_breaks, read_snapshot
 #: File of the release, text in it, its replacement, and the break that must be reported.
 EDITS = (
     ("cli/up.py", '"--for"', '"--during"', "cli gossip-price up --for"),
-    ("cli/status.py", '"--url",', '"--url", required=True,', "status ! requires --url"),
+    ("cli/status/__init__.py", '"--url",', '"--url", required=True,', "status ! requires --url"),
     ("reference/configuration.md", "GP_WEIGHTS", "GP_WEIGHT", "env node GP_WEIGHTS"),
     ("process/settings.py", "GPO_RUNBOOKS", "GPO_X", "env operator GPO_RUNBOOKS"),
     ("http/app.py", '"/livez"', '"/alive"', "http GET /livez"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+import subprocess
 from pathlib import Path
 
 import asyncpg
@@ -19,6 +20,22 @@ MIGRATIONS = sorted(
     )
 )
 NEWEST = MIGRATIONS[-1].stem[:5]
+
+SERVER_DATABASE_SCRIPT = Path(__file__).parents[2] / "deploy/server/lib/database.sh"
+#: The tables that `./manage restore` deliberately omits, and why.
+NOT_RESTORED = {
+    "alembic_version": "the new database has been migrated, perhaps further than the dump",
+    "meta": "the new database needs its own store ID, so that members fill it",
+    "maintenance": "the progress of compaction and retention holds for one database only",
+    "stale_candles": "triggers mark the periods of the restored prices",
+    "quarantine": "its rows are no valid prices",
+}
+
+
+def list_restored_tables() -> list[str]:
+    script = 'source "$0" && echo "${PRICE_TABLES[@]}"'
+    output = subprocess.check_output(["bash", "-c", script, SERVER_DATABASE_SCRIPT], text=True)
+    return output.split()
 
 
 async def test_concurrent_migrations_apply_the_schema_once(empty_url: str) -> None:
@@ -114,6 +131,19 @@ async def test_every_table_and_column_has_a_comment(sql: asyncpg.Connection) -> 
         """
     )
     assert uncommented == []
+
+
+async def test_one_server_restores_or_deliberately_omits_every_table(
+    sql: asyncpg.Connection,
+) -> None:
+    tables = await sql.fetch(
+        "SELECT tablename FROM pg_tables"
+        " WHERE schemaname NOT IN ('pg_catalog', 'information_schema')"
+    )
+    decided = [*list_restored_tables(), *NOT_RESTORED]
+    assert sorted(table["tablename"] for table in tables) == sorted(decided), (
+        "each table must be in either PRICE_TABLES of deploy/server/lib/database.sh or NOT_RESTORED"
+    )
 
 
 @pytest.mark.parametrize("module", MIGRATIONS, ids=lambda path: path.stem)

@@ -8,6 +8,7 @@ HANDOVERS=network/epochs.csv
 EPOCH_COLUMNS='hash, network_id, epoch, previous, start_time, document, handover'
 
 #: The tables that a restore fills. The others describe one database, and not its prices.
+#: tests/integration/test_migrate.py lists those, and fails for a table that is in neither list.
 PRICE_TABLES=(epochs prices packed_reports packed_pairs packed_ids candles)
 
 # postgres PROGRAM [OPTION]…: run one of Postgres's programs as the owner of the tables.

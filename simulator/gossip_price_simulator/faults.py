@@ -512,6 +512,7 @@ KINDS: Final[dict[str, Kind]] = {
     "relive": Kind(lambda world, _: scripts.repeat_journaled(world), _nothing, "all", 60_000),
     "amnesia": Kind(lambda world, _: scripts.repeat_stored(world), _nothing, "all", 60_000),
     "mislead": Kind(lambda world, _: scripts.mislead(world), _nothing, "all", 60_000),
+    "ahead": Kind(lambda world, _: scripts.return_ahead(world), _nothing, "all", 60_000),
     "fork": Kind(lambda world, _: scripts.offer_rival(world), _store_up, "all", 60_000),
     "pages": Kind(_nothing, lambda world, _: scripts.scan_in_pages(world), "database", 60_000),
     "crawl": Kind(_store_down, lambda world, _: scripts.crawl(world), "database", 300_000),

@@ -50,7 +50,8 @@ _STORAGE: Final = ("compact", "packed", "flood", "backlog")
 _STORAGE_PERMILLE: Final = 300
 #: Faults that follow a script. They occur only when they are selected by name, and then alone.
 SCRIPTED: Final = (
-    "pages", "crawl", "expire", "rewind", "relive", "amnesia", "mislead", "fork", "outage"
+    "pages", "crawl", "expire", "rewind", "relive", "amnesia", "mislead", "ahead", "fork",
+    "outage",
 )  # fmt: skip
 #: Faults that occur only when they are selected by name, but may be combined with others.
 _ON_REQUEST: Final = ("damage",)
@@ -330,6 +331,7 @@ _SCRIPTS: Final = {
     "relive": _Script(interval=15, rounds=48, start_s=0, end_s=660),
     "amnesia": _Script(interval=15, rounds=20, start_s=0, end_s=230),
     "mislead": _Script(interval=15, rounds=32, start_s=0, end_s=130),
+    "ahead": _Script(interval=15, rounds=20, start_s=0, end_s=210),
     "fork": _Script(interval=15, rounds=6, start_s=0, end_s=90),
 }
 

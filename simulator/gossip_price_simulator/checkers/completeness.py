@@ -1,5 +1,6 @@
 """Completeness invariants: a node soon fetches what it missed, and names it until then (SYNC-5).
-It never records a period as complete while it lacks a price of that period (SYNC-6).
+It never records a period as complete while it lacks a price of that period (SYNC-6), even
+if its clock is wrong.
 
 Runs with Byzantine members are exempt, because they can hide a report until the day hashes reveal
 it. So are runs with epoch changes, after which its signers may be gone.
@@ -55,14 +56,15 @@ class CompletenessChecker(Checker):
             self._prompt_holders.setdefault(event.round, set()).add(node)
 
     def recorded_complete(self, at: Moment, node: int, periods: Sequence[tuple[int, int]]) -> None:
-        if self._is_exempt(at):
+        if self._is_exempt():
             return
         for round_ in self._list_missed(at, node):
             if any(start <= round_ < end for start, end in periods):
                 self.add_violation(at, node, "records a round that it lacks as complete", round_)
 
     def caught_up(self, at: Moment, node: int, gaps: Sequence[tuple[int, int, bool]]) -> None:
-        if self._is_exempt(at):
+        is_skewed = abs(at.wall_ms - at.true_ms) > self.epochs[0].skew * 1000
+        if self._is_exempt() or is_skewed:
             return
         for round_ in self._list_missed(at, node):
             if not any(start <= round_ < end for start, end, _ in gaps):
@@ -76,18 +78,18 @@ class CompletenessChecker(Checker):
             if now_s - _SERVED_S < start < self._faults_end_s and not is_settling:
                 self.add_violation(at, node, "still has a gap", start)
 
-    def _is_exempt(self, at: Moment) -> bool:
-        is_skewed = abs(at.wall_ms - at.true_ms) > self.epochs[0].skew * 1000
-        return bool(self.byzantine) or len(self.epochs) > 1 or is_skewed
+    def _is_exempt(self) -> bool:
+        return bool(self.byzantine) or len(self.epochs) > 1
 
     def _list_missed(self, at: Moment, node: int) -> list[int]:
         """Return the rounds that a node lacks, although enough others have them to be found."""
         params = self.epochs[0]
+        now_s = min(at.wall_ms, at.true_ms) // 1000
         missed = []
         for round_, holders in self._prompt_holders.items():
             # A node asks everybody about the rounds from before its journal.
             holders_min = 1 if round_ < self._lost_s.get(node, 0) - params.settle else params.quorum
-            is_due = round_ < at.wall_ms // 1000 - params.settle and len(holders) >= holders_min
+            is_due = round_ < now_s - params.settle and len(holders) >= holders_min
             if is_due and node not in self._holders[round_]:
                 missed.append(round_)
         return missed

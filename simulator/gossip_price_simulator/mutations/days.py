@@ -7,10 +7,12 @@ from typing import Any
 
 from gossip_price.core import consensus
 from gossip_price.core.days import ProvenDays
+from gossip_price.core.lacking_rounds import LackingRounds
 from gossip_price.core.machine import Machine
 from gossip_price.core.sync.catchup import Catchup
 from gossip_price.core.sync.complete_history import CompleteHistory
 from gossip_price.core.sync.inquiry import Inquiry
+from gossip_price.core.sync.missed_rounds import MissedRounds
 from gossip_price.core.sync.reqresp import Requests
 from gossip_price.proofs.types import ACCEPT
 from gossip_price_simulator.mutations.patching import change_all, changed
@@ -55,6 +57,22 @@ def trust_new_journals() -> AbstractContextManager[None]:
         return original(self, count)
 
     return changed(Inquiry, "_includes_holder", includes_holder)
+
+
+def conclude_by_the_local_clock() -> AbstractContextManager[None]:
+    """Take a conclusion for final even if no later round is proven."""
+    return changed(LackingRounds, "presume", LackingRounds.remove)
+
+
+def confirm_by_a_late_report() -> AbstractContextManager[None]:
+    return changed(LackingRounds, "doubt", lambda self, stop: self.presumed.remove(0, stop))
+
+
+def cut_by_the_local_clock() -> AbstractContextManager[None]:
+    original = MissedRounds._find_peers_cut
+    return changed(
+        MissedRounds, "_find_peers_cut", lambda self, now, **_: original(self, now, is_past=False)
+    )
 
 
 def record_lacking_rounds_as_complete() -> AbstractContextManager[None]:

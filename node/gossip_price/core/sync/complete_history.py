@@ -20,9 +20,9 @@ from gossip_price.core.round_clock import RoundClock
 from gossip_price.core.step import StepEffects
 from gossip_price.proofs.types import Now
 
-#: Enough for the recorded periods and both sets of lacking rounds. `Periods` therefore never joins
+#: Enough for the recorded periods and all sets of lacking rounds. `Periods` therefore never joins
 #: two ranges here, which would make a gap count as complete.
-_RANGES_MAX: Final = 4 * GAPS_MAX
+_RANGES_MAX: Final = 5 * GAPS_MAX
 
 
 class CompleteHistory:
@@ -86,7 +86,8 @@ class CompleteHistory:
         """Add the rounds from `first` to `last`, unless lacking, and keep the longest periods."""
         end = self._clock.round_up(last + 1)
         lacking = self._reports.lacking
-        complete = _subtract(range(first, end), (*lacking.unasked, *lacking.unconfirmed))
+        doubtful = (*lacking.unasked, *lacking.unconfirmed, *lacking.presumed)
+        complete = _subtract(range(first, end), doubtful)
         for period in self._periods:
             complete.add(period.start, period.stop)
         self._periods = sorted(nlargest(GAPS_MAX, complete, key=len), key=attrgetter("start"))

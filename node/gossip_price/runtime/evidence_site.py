@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from gossip_price.adapters.evidence.recorder import WRITE_DELAY_S, EvidenceRecorder
 from gossip_price.core.events import Diagnostic, DiagnosticKind, Fetch
@@ -22,12 +23,13 @@ class EvidenceSite:
         self._get_outcomes = get_outcomes
         self._fetched: tuple[Fetch, Sequence[Combination]] | None = None
         self._proven: Diagnostic | None = None
+        self._postponed: list[Callable[[], None]] = []
 
     def take_fetch(self, fetch: Fetch) -> None:
         """Take the quotes that the sources have just returned."""
         if outcomes := self._get_outcomes():
             self.recorder.take_quotes(fetch.epoch, fetch.round, *outcomes)
-            _call_after_vote(self.watch.track, fetch.round, *outcomes)
+            self._call_after_vote(partial(self.watch.track, fetch.round, *outcomes))
             self._fetched = fetch, outcomes
             self._compare()
 
@@ -43,10 +45,17 @@ class EvidenceSite:
         if self._fetched and (proven := self._proven):
             fetch, outcomes = self._fetched
             if (fetch.epoch, fetch.round) == (proven.epoch, proven.round):
-                _call_after_vote(
-                    self.watch.compare, fetch.round, outcomes[0], proven.prices, fetch.pairs
-                )
+                arguments = (fetch.round, outcomes[0], proven.prices, fetch.pairs)
+                self._call_after_vote(partial(self.watch.compare, *arguments))
 
+    def _call_after_vote(self, work: Callable[[], None]) -> None:
+        """Postpone `work`. All the work of a round shares one timer."""
+        if not self._postponed:
+            asyncio.get_running_loop().call_later(WRITE_DELAY_S, self._run_postponed)
+        self._postponed.append(work)
 
-def _call_after_vote(work: Callable[..., None], *arguments: object) -> None:
-    asyncio.get_running_loop().call_later(WRITE_DELAY_S, work, *arguments)
+    def _run_postponed(self) -> None:
+        postponed = self._postponed
+        self._postponed = []
+        for work in postponed:
+            work()

@@ -8,7 +8,8 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from typing import Final
 
 import msgspec
@@ -27,6 +28,11 @@ log = logging.getLogger(__name__)
 
 #: The delay before a write. By then, a round has normally been voted on and fits in one entry.
 WRITE_DELAY_S: Final = 0.5
+#: Short rounds share a write for this long, because most of a small write's cost is fixed.
+#: Rounds of the default 15 s do not wait.
+BATCH_S: Final = 14.0
+#: A batch ends early with the quotes of this many pairs, or at a quarter of either limit below.
+BATCH_PAIRS: Final = 128
 #: Limits on what awaits a write. Catching up adds many rounds at once, but none with quotes.
 PENDING_MAX: Final = 1_024
 FETCHED_MAX: Final = 16
@@ -59,7 +65,9 @@ class EvidenceRecorder:
         self._thread = ThreadPoolExecutor(1, "evidence")
         self._pending: dict[_Key, Entry] = {}
         self._fetched: dict[_Key, Sequence[Combination]] = {}
+        self._fetched_pairs = 0
         self._changed = asyncio.Event()
+        self._is_batch_full = asyncio.Event()
         self._problem: str | None = None
         self._shown_until_ms = self._quiet_until_ms = self._failures = 0
 
@@ -67,6 +75,9 @@ class EvidenceRecorder:
         """Record what the sources returned for a round."""
         if self._get_entry(epoch, round_):
             self._fetched[round_, epoch] = outcomes
+            self._fetched_pairs += sum(len(outcome.plan.pairs) for outcome in outcomes)
+            if self._fetched_pairs >= BATCH_PAIRS or len(self._fetched) >= FETCHED_MAX // 4:
+                self._is_batch_full.set()
 
     def observe(self, event: Diagnostic) -> None:
         """Record an observation, a vote or an outcome."""
@@ -102,22 +113,36 @@ class EvidenceRecorder:
             self._report("rounds arrive faster than they are written; check the journal's volume")
             return None
         self._changed.set()
+        if len(self._pending) >= PENDING_MAX // 4:
+            self._is_batch_full.set()
         entry = Entry(epoch, document.index_by_address[self._me])
         return self._pending.setdefault((round_, epoch), entry)
 
     async def run(self) -> None:
         """Apply the size limit, then write new evidence until cancelled."""
+        loop = asyncio.get_running_loop()
+        batch_end_s = loop.time()
+        await self.flush()
         while True:
-            await asyncio.shield(self.flush())
             await self._changed.wait()
+            with suppress(TimeoutError):
+                async with asyncio.timeout_at(batch_end_s):
+                    await self._is_batch_full.wait()
+            batch_end_s = loop.time() + BATCH_S
             await asyncio.sleep(WRITE_DELAY_S)
+            await self.flush()
 
     async def flush(self) -> None:
-        """Write what is pending, or report why it is lost."""
+        """Write what is pending, or report why it is lost. Cancelling does not stop the write."""
         written = self._thread.submit(self._write, self._pending, self._fetched)
         self._pending = {}
         self._fetched = {}
+        self._fetched_pairs = 0
         self._changed.clear()
+        self._is_batch_full.clear()
+        await asyncio.shield(self._finish_write(written))
+
+    async def _finish_write(self, written: Future[None]) -> None:
         try:
             await asyncio.wrap_future(written)
         except EvidenceError as error:
@@ -136,8 +161,11 @@ class EvidenceRecorder:
 
     async def read(self, unix_s: int) -> tuple[int, list[Entry]]:
         """Return the last round that starts by `unix_s`, and its entries. Raises EvidenceError."""
-        if self._pending:
-            await asyncio.sleep(WRITE_DELAY_S)  # a request must not bring a write forward
+        batch = self._pending
+        if any(round_ <= unix_s for round_, _ in batch):
+            await asyncio.sleep(WRITE_DELAY_S)  # requests must not cause writes in quick succession
+            if self._pending is batch:
+                await self.flush()
         try:
             round_, bodies = await asyncio.wrap_future(self._thread.submit(self.file.read, unix_s))
         except EvidenceError as error:

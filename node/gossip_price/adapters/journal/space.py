@@ -40,9 +40,10 @@ _STEPS: Final = 8
 #: Space in the write-ahead log that deleting a row may take.
 _ROW_WAL_BYTES: Final = 32 * 1024
 _SLACK_BYTES_MAX: Final = 1024 * 1024
-#: Writes without a report take a few pages each. This many may follow a measurement that found
-#: `_AMPLE_BYTES` to spare.
+#: Small writes, with up to `_SMALL_BYTES` of reports, take a few pages each. This many may follow a
+#: measurement that found `_AMPLE_BYTES` to spare.
 _UNMEASURED_MAX: Final = 8
+_SMALL_BYTES: Final = 8 * 1024
 _AMPLE_BYTES: Final = 1024 * 1024
 _LOG_EVERY_S: Final = 600
 
@@ -81,7 +82,7 @@ class JournalSpace:
         self._format1 = Format1Pruner()
         self._used_bytes = self._capacity_bytes = 0
         self._step_rows = 1
-        #: How many more writes without a report need no measurement.
+        #: How many more small writes need no measurement.
         self._unmeasured = 0
         self._dropped: Counter[str] = Counter()
         self._logged: Counter[str] = Counter()
@@ -96,7 +97,7 @@ class JournalSpace:
             self._measure(connection)
 
     def get_usage(self) -> JournalUsage:
-        """Return the usage as of the last write of a report, or a later one."""
+        """Return the usage as of the last measurement, which a few small writes may follow."""
         dropped = (self._dropped[kind] for kind in ("stored", "pending", "observations"))
         return JournalUsage(self._used_bytes, self._capacity_bytes, *dropped)
 
@@ -123,7 +124,7 @@ class JournalSpace:
 
     def make_room(self, incoming_bytes: int) -> None:
         """Drop data until a write of `incoming_bytes` fits, in a bounded number of steps."""
-        if not incoming_bytes and self._unmeasured:
+        if incoming_bytes <= _SMALL_BYTES and self._unmeasured:
             self._unmeasured -= 1
             return
         # Rows do not fill their pages.

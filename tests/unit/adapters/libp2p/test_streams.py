@@ -16,7 +16,7 @@ from gossip_price.adapters.libp2p.builtin.yamux import (
     Session,
     Stream,
 )
-from gossip_price.adapters.libp2p.limits import WINDOW_BYTES, ProtocolError
+from gossip_price.adapters.libp2p.limits import ACTIVE_PING_CHECKS, WINDOW_BYTES, ProtocolError
 
 DATA, WINDOW, PING, GO_AWAY = range(4)
 SYN = 1
@@ -257,3 +257,19 @@ async def test_pings_are_not_missed_while_reading_is_paused(
     session = start(channel)
     channel.is_throttled = is_throttled
     assert [session.check_liveness() for _ in missed] == missed
+
+
+async def test_active_connection_is_pinged_only_when_its_round_trip_time_is_old(
+    channel: FakeChannel,
+) -> None:
+    session = start(channel)
+    session.ping_ms = 1
+    pinged = []
+    for check in range(1, 2 * ACTIVE_PING_CHECKS):
+        if check != 5:
+            channel.feed(frame(PING, ACK, 0, 0))
+        channel.written = b""
+        session.check_liveness()
+        if channel.written:
+            pinged.append(check)
+    assert pinged == [5, 5 + ACTIVE_PING_CHECKS]

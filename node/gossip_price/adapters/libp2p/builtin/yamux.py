@@ -308,7 +308,7 @@ class Session:
         self._flags = 0  # flags to apply when that frame is complete
         self._reader: Stream | None = None  # the stream to which that frame belongs
         self._received_s = self._checked_s = time.monotonic()
-        self._checks = 0
+        self._checks = self._pinged_check = 0
         self._is_ping_sent = False
         self._missed = 0
 
@@ -486,10 +486,10 @@ class Session:
         self._missed = 0 if is_active else self._missed + self._is_ping_sent
         self._checked_s = time.monotonic()
         self._checks += 1
-        self._is_ping_sent = (
-            not is_active or self.ping_ms is None or self._checks % ACTIVE_PING_CHECKS == 0
-        )
+        is_outdated = self._checks - self._pinged_check >= ACTIVE_PING_CHECKS
+        self._is_ping_sent = not is_active or self.ping_ms is None or is_outdated
         if self._is_ping_sent:
+            self._pinged_check = self._checks
             self.send(_PING, _SYN, 0, self._checks % 2**32)
         return self._missed
 

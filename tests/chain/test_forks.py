@@ -44,7 +44,7 @@ def propose(proposer, pair, adopters):
     """Have some of the members adopt an epoch with one more pair, and return it."""
     proposer.run(
         "cp network.json proposed.json\n"
-        f"gossip-price network next proposed.json --add-pair {pair} --lead 6s --proven\n"
+        f"gossip-price network next proposed.json --add-pair {pair} --lead 9s --proven\n"
     )
     epoch = read_newest(proposer, "proposed.json")
     text = read_file(proposer, "proposed.json")

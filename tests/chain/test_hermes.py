@@ -78,7 +78,7 @@ def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> No
         assert not re.search("warning|GP_PYTH_FEEDS", errors)
         retired = pull(chain, addresses["PullFeed"], url, 0)
 
-        change = ["--remove", network.get_member(5), "--lead", "4s", "--proven"]
+        change = ["--remove", network.get_member(5), "--lead", "7s", "--proven"]
         assert run(["network", "next", str(file), *change]) == 0
         first, second = read_network(file).epochs
         assert set(second.addresses) < set(first.addresses)

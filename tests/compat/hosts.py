@@ -33,8 +33,8 @@ from support.localnet.systemd_host import Host
 from support.signers.fake_web3signer import FakeWeb3Signer
 
 INTERVAL_S: Final = 5
-#: Nodes read the network file every 2 s.
-ADOPTION_S: Final = 4
+#: Nodes read the network file every 5 s.
+ADOPTION_S: Final = 7
 MEMBER: Final = "gossip-price-member"
 PASSWORD: Final = "correct horse battery staple"
 API_KEY: Final = "zqxj-api-key"

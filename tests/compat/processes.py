@@ -92,7 +92,7 @@ class Network(ExitStack):
     def hand_over(self, version: SourceTree) -> None:
         """Store prices in the first epoch, append a second, and store prices in that too."""
         self.wait_for_price(1)
-        version.run("network", "next", self.file, "--interval", "3s", "--lead", "5s", "--proven")
+        version.run("network", "next", self.file, "--interval", "3s", "--lead", "8s", "--proven")
         self.wait_for_price(2)
         handovers = "SELECT 1 FROM epochs WHERE handover IS NOT NULL"
         self.wait_for("the handover", lambda: query(self.database, handovers))

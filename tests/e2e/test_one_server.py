@@ -372,7 +372,7 @@ def test_added_pair_gets_a_feed_without_a_restart_of_the_node(server):
     # An editor replaces the file, which a container that mounts only that file would not see.
     server.run("sed -i '1i # edited' config/manifest.yaml")
     assert "BTC-USD" in server.follow("Add a pair")
-    server.run(read_block("Add a pair", 1, {"--lead 1m": "--lead 5s"}))
+    server.run(read_block("Add a pair", 1, {"--lead 1m": "--lead 8s"}))
     assert b"BTC-USD" in read_archive(server.list_archives()[-1])["network/network.json"]
     server.wait_for_status("epoch   2", "\nhealthy")
     deployed = server.follow("Add a pair", number=2)

@@ -50,7 +50,7 @@ def test_a_replica_serves_from_an_empty_journal_and_writes_nothing(
             early.wait_for("/readyz")
             first = early.wait_for("/api/v1/epochs").json()["epochs"][0]["hash"]
             change = ("network", "next", str(tmp_path / "data" / "network.json"), "--proven")
-            changed = run_command(*change, "--lead", "5s", "--add-pair", "BTC-USD")
+            changed = run_command(*change, "--lead", "8s", "--add-pair", "BTC-USD")
             assert changed.returncode == 0, changed.stdout + changed.stderr
             early.wait_for("/api/v1/prices/latest?pair=BTC-USD")
             with Client([early.url], first) as client:

@@ -7,6 +7,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from gossip_price.adapters.clock import SystemClock
+from gossip_price.adapters.polled_file import PolledFile
 from gossip_price.network.member_names import NAMES_BYTES_MAX, NAMES_FILE, decode_names
 from gossip_price.system.user_files import (
     MissingFileError,
@@ -32,6 +34,7 @@ class NameWatch:
 
     def __init__(self, network_file: Path, manifest: ManifestWatch | None) -> None:
         self._path = network_file.parent / NAMES_FILE
+        self._file = PolledFile(self._path, SystemClock())
         self._manifest = manifest
         self._text: str | None = None
         self._in_file: Mapping[str, str] = {}
@@ -49,6 +52,7 @@ class NameWatch:
             self._read_file()
         except UserFileError as error:
             self._text = None
+            self._file.forget()
             self._warn(error.reason)
         except ValueError as error:
             self._warn(str(error))
@@ -56,6 +60,8 @@ class NameWatch:
         self._names = {**self._in_file, **in_manifest}
 
     def _read_file(self) -> None:
+        if not self._file.needs_reading():
+            return
         try:
             text = read_text(self._path, limit=NAMES_BYTES_MAX, check=require_regular)
         except MissingFileError:

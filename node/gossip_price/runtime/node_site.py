@@ -211,6 +211,10 @@ class NodeSite:
         """Serve a round from the database, because the journal has dropped its damaged report."""
         self._archive.gaps.take_dropped(round_)
 
+    def take_connection(self) -> None:
+        """Tell the event streams of an opened or closed connection, without waiting for a poll."""
+        self._presence.check_soon()
+
     def poll(self) -> None:
         """Follow presence and the clock, which change without a diagnostic event.
 

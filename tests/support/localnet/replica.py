@@ -39,7 +39,7 @@ class Replica:
         }
 
     def admit(self) -> None:
-        """List the replica in the network file, which the nodes read within two seconds."""
+        """List the replica in the network file, which the nodes read within five seconds."""
         path = Path(self._settings["GP_NETWORK_FILE"])
         network = json.loads(path.read_text())
         network.setdefault("peers", {}).setdefault("listeners", []).append(self.peer_id)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.adapters import network_file
+from gossip_price.adapters import network_file, polled_file
 from gossip_price.adapters.network_file import NetworkWatch, read_network, write_network
 from gossip_price.network.document import DocumentError, NetworkFile, Peers
 from gossip_price.network.epochs import EpochChain
@@ -104,7 +104,7 @@ def test_an_unchanged_file_is_read_rarely_and_every_change_is_seen(
     follower.clock.mono_ms += 4_000
     follower.poll()
     assert len(reads) == 3
-    follower.clock.mono_ms += network_file.UNREAD_MS_MAX
+    follower.clock.mono_ms += polled_file.UNREAD_MS_MAX
     follower.poll()
     assert len(reads) == 4
 

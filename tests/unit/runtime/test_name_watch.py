@@ -12,11 +12,13 @@ from gossip_price.config.host_manifest import HostManifest
 from gossip_price.network.document import NetworkFile
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.member_names import NAMES_BYTES_MAX, NAMES_FILE, encode_names
+from gossip_price.runtime import name_watch
 from gossip_price.runtime.manifest_watch import ManifestWatch
 from gossip_price.runtime.name_watch import NameWatch
 from gossip_price.runtime.restart_check import RestartCheck
 from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
+from support.sources.canned_server import ManualClock
 
 DOCUMENT = make_network(3).document
 ACME, GLOBEX, _ = (member.address for member in DOCUMENT.members)
@@ -44,6 +46,22 @@ def test_edit_and_removal_apply_without_a_warning(path, caplog, encoding):
     watch.poll()
     assert watch.get_names() == {}
     assert caplog.messages == []
+
+
+def test_missing_file_is_not_opened_on_every_poll_and_is_read_once_it_exists(path, monkeypatch):
+    clock = ManualClock(0)
+    monkeypatch.setattr(name_watch, "SystemClock", lambda: clock)
+    text = path.read_text()
+    path.unlink()
+    watch = watch_beside(path)
+    clock.mono_ms += 4_000
+    watch.poll()
+    with monkeypatch.context() as patch:
+        patch.delattr(name_watch, "read_text")
+        watch.poll()
+    path.write_text(text)
+    watch.poll()
+    assert watch.get_names() == {ACME: "Acme"}
 
 
 BAD_FILES = {

@@ -39,10 +39,17 @@ class Replay:
         if self._end < before:
             latest = self._recent.iter_latest(self._get_chain().newest.pairs)
             reports = [report for report, priced in latest if priced]
-        else:
+        elif self._has_round(before[0], self._end[0]):
             reached = islice(self._recent.walk(self._end, before[0]), REPORTS_MAX)
             reports = [report for _, report in reached if report]
+        else:
+            return
         self._recent.changes += len(reports)
         for report in reversed(reports):
             for view in self._views:
                 view(report)
+
+    def _has_round(self, first_s: int, end_s: int) -> bool:
+        """Return whether a round starts in this period. If not, the journal need not be read."""
+        last_s = end_s - 1
+        return self._get_chain().get_current(last_s).get_round(last_s) >= first_s

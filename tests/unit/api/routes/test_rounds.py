@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
+from itertools import count
+
 from msgspec import to_builtins
 
 from gossip_price.api import make_app, make_round_routes
@@ -14,6 +17,7 @@ from support.api.api_node import connect
 from support.api.observed_world import ObservedWorld
 from support.protocol.crafted import get_leaders
 from support.protocol.networks import PAIR, PRICE, START, SampleNetwork, make_network
+from support.sources.simulated_loop import SimulatedLoop, simulate
 
 NETWORK = make_network(4)
 MEMBERS = [format_address(address) for address in NETWORK.document.addresses]
@@ -178,6 +182,18 @@ def test_presence_checks_notify_only_on_change() -> None:
     for _ in range(3):
         watch.check()
     assert results == ["network"], "only the second check found a change"
+
+
+def test_connections_that_change_together_share_one_prompt_notification() -> None:
+    async def main(loop: SimulatedLoop) -> list[float]:
+        times: list[float] = []
+        watch = PresenceWatch(lambda: times.append(loop.time()), count_changes=count(1).__next__)
+        for pause_s in (0.25, 2, 2):
+            watch.check_soon()
+            await asyncio.sleep(pause_s)
+        return times
+
+    assert simulate(main) == [1, 3.25]
 
 
 async def test_restarted_node_shows_signers_of_report_proven_earlier() -> None:

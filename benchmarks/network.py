@@ -1,17 +1,19 @@
 """Run a local network and measure its CPU, memory, time to quorum, messages and SQL statements.
 
-    make bench                                         4 nodes, 5 s rounds, beside the last release
-    make bench ARGS=--alone                            the same without the last release
+    make bench                                         4 nodes, with 5 s and then 1-minute rounds
+    make bench ARGS='--interval 60 --seconds 300'      only the second of those runs
+    make bench ARGS=--alone                            5 s rounds, without the last release
     make bench ARGS='--nodes 20'
     make bench ARGS='--pairs 200 --seconds 600'        200 pairs for ten minutes
     make bench ARGS='--interval 600'                   idle nodes, measured between two rounds
     make bench ARGS='--transport builtin py-libp2p'    one network for each, side by side
     make bench ARGS='--nodes 10 --against ../before'   compare with another checkout
 
-Counts are comparable between runs, but times and CPU use are noisy. The ratios from `--against` are
-the least noisy, because both checkouts run at the same time under the same background load.
+Counts are comparable between runs, but times and CPU use are noisy. Ratios are the least noisy,
+because both versions run at the same time under the same background load.
 
-The comparison with the last release needs the git history, and fails above `RATIO_LIMITS`.
+The last release runs alongside unless `--alone`, `--against` or `--transport` is given. That needs
+the git history. The two default runs fail above `RATIO_LIMITS` or `CPU_TARGETS`.
 """
 
 from __future__ import annotations
@@ -53,10 +55,16 @@ CONNECTIONS_WANTED: Final = 16
 DEFAULT_NODES: Final = 4
 DEFAULT_PAIRS: Final = 1
 DEFAULT_INTERVAL_S: Final = 5
+DEFAULT_SECONDS: Final = 120
+#: The seconds to measure by round interval, without options. Short rounds show what a round costs,
+#: and long ones what an idle node costs.
+DEFAULT_RUNS: Final = {DEFAULT_INTERVAL_S: DEFAULT_SECONDS, 60: 300}
 PEAK_RSS_FIGURE: Final = "peak RSS of any node, MB"
 CPU_FIGURE: Final = "CPU per node, % of a core"
-#: Regression limits for the default network, as ratios to the last release in the same run.
-RATIO_LIMITS: Final = {PEAK_RSS_FIGURE: 1.05, CPU_FIGURE: 1.25}
+#: Limits for the default runs, as ratios to the last release. What exceeds 1 allows for noise.
+RATIO_LIMITS: Final = {PEAK_RSS_FIGURE: 1.05, CPU_FIGURE: 1.1}
+#: Lower limits on CPU by (last release, round interval). They lapse with the next release.
+CPU_TARGETS: Final = {("ebe87a11", 5): 0.9, ("ebe87a11", 60): 0.75}
 
 _CPU: Final = "process_cpu_seconds_total"
 _RSS: Final = "process_resident_memory_bytes"
@@ -326,18 +334,31 @@ def show(columns: Mapping[str, Mapping[str, float]]) -> None:
         )
 
 
-def run_beside_last_release(options: argparse.Namespace) -> None:
-    """Run both versions, and exit with an error if a ratio exceeds its limit."""
+def choose_limits(options: argparse.Namespace) -> dict[str, float]:
+    """Return the limits of a run. Only the default runs have any, because their noise is known."""
+    is_default_network = (options.nodes, options.pairs) == (DEFAULT_NODES, DEFAULT_PAIRS)
+    if not is_default_network or options.seconds < DEFAULT_RUNS.get(options.interval, math.inf):
+        return {}
+    cpu_limit = CPU_TARGETS.get((LAST_RELEASE, options.interval), RATIO_LIMITS[CPU_FIGURE])
+    return RATIO_LIMITS | {CPU_FIGURE: cpu_limit}
+
+
+def run_beside_last_release(runs: Sequence[argparse.Namespace]) -> None:
+    """Run both versions with each set of options, and fail if a ratio exceeds its limit."""
     with tempfile.TemporaryDirectory(prefix="gp-bench-") as directory:
         release = extract_release(LAST_RELEASE, Path(directory) / LAST_RELEASE)
-        ratios = run(options, against=release.path)["here ×"]
-    regressions = [
-        f"{figure} is {ratios[figure]:.2f} times that of the last release; the limit is {limit}"
-        for figure, limit in RATIO_LIMITS.items()
-        if ratios[figure] > limit
-    ]
-    if regressions:
-        raise SystemExit("\n".join(f"regression: {text}" for text in regressions))
+        results = [(options, run(options, against=release.path)["here ×"]) for options in runs]
+    is_regression = False
+    for options, ratios in results:
+        for figure, limit in choose_limits(options).items():
+            is_over = ratios[figure] > limit
+            is_regression |= is_over
+            print(
+                f"{'regression' if is_over else 'ok'}: with {options.interval} s rounds, {figure}"
+                f" is {ratios[figure]:.3f} times that of the last release; the limit is {limit}"
+            )
+    if is_regression:
+        raise SystemExit(1)
 
 
 def run(options: argparse.Namespace, against: Path | None) -> dict[str, dict[str, float]]:
@@ -378,6 +399,7 @@ def run(options: argparse.Namespace, against: Path | None) -> dict[str, dict[str
     setup = f"{options.nodes} nodes, {options.pairs} pair{'s' * (options.pairs > 1)}"
     print(f"{setup}, every {interval} s; {period}, {seconds} s")
     show(dict(shown))
+    print(flush=True)
     return dict(shown)
 
 
@@ -391,7 +413,10 @@ def main() -> None:
     ):
         parser.add_argument(flag, type=int, default=default, help=f"{effect} (default: {default})")
     parser.add_argument(
-        "--seconds", type=int, default=120, help="measurement duration (default: 120)"
+        "--seconds",
+        type=int,
+        default=DEFAULT_SECONDS,
+        help=f"measurement duration (default: {DEFAULT_SECONDS})",
     )
     parser.add_argument(
         "--warmup",
@@ -415,7 +440,7 @@ def main() -> None:
     parser.add_argument(
         "--alone",
         action="store_true",
-        help="do not compare the default network with the last release",
+        help="do not compare with the last release",
     )
     options = parser.parse_args()
     # A checkout that has no bytecode needs more memory, which would distort a comparison.
@@ -425,12 +450,16 @@ def main() -> None:
             "--seconds must cover a whole round, or be at least"
             f" {IDLE_AFTER_S} less than --interval to fit between two rounds"
         )
-    shape = (options.nodes, options.pairs, options.interval)
-    is_default = shape == (DEFAULT_NODES, DEFAULT_PAIRS, DEFAULT_INTERVAL_S)
-    if is_default and not (options.transport or options.against or options.alone):
-        run_beside_last_release(options)
-    else:
+    if options.alone or options.against or options.transport:
         run(options, options.against)
+    elif sys.argv[1:]:
+        run_beside_last_release([options])
+    else:
+        runs = [
+            parser.parse_args([f"--interval={interval}", f"--seconds={seconds}"])
+            for interval, seconds in DEFAULT_RUNS.items()
+        ]
+        run_beside_last_release(runs)
 
 
 if __name__ == "__main__":

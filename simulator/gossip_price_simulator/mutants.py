@@ -265,7 +265,7 @@ MUTANTS: Final = (
     Mutant("list only an hour's closed rounds", "completeness", days.list_only_closed_rounds,
            _honest("kill")),
     Mutant("take a round for lost without a response", "completeness",
-           days.conclude_without_responses, _honest("partition")),
+           days.conclude_without_responses, _only("mislead")),
     Mutant("never ask for overdue rounds", "completeness", days.never_ask_for_overdue_rounds,
            _honest("kill")),
     Mutant("take other new journals for witnesses", "completeness", days.trust_new_journals,

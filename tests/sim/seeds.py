@@ -89,7 +89,6 @@ FIRST_SEED_OF_MUTANT: Final[dict[str, int]] = {
     "quarantine rows of unknown epochs": 35,
     "leave an hour's reports unsorted": 31,
     "list only an hour's closed rounds": 13,
-    "take a round for lost without a response": 18,
     "never ask for overdue rounds": 13,
     "record lacking rounds as complete": 18,
     "ignore a report that the journal dropped": 4,

@@ -142,7 +142,7 @@ def test_root_installs_only_what_each_purpose_needs(system):
     system.set_up_for_run_and_test()
     system.run("scripts/check-prerequisites pooler")
     assert [call.partition(" install ")[2] for call in system.calls] == [
-        "libgmp-dev make pkg-config libffi-dev libsecp256k1-dev python3.15-venv",
+        "libgmp-dev python3.15-venv make pkg-config libffi-dev libsecp256k1-dev",
         "postgresql",
         "git curl chromium-headless-shell fonts-dejavu-core",
         "pgbouncer",
@@ -209,8 +209,14 @@ def test_homebrew_packages_are_found_outside_the_default_paths(system):
 def test_fedora_gets_its_own_command(system):
     (system.root / "bin/apt-get").unlink()
     system.add(dnf="")
-    packages = "gcc gmp-devel make pkgconf libffi-devel libsecp256k1-devel python3.15-devel"
+    packages = "gcc gmp-devel python3.15-devel make pkgconf libffi-devel libsecp256k1-devel"
     assert f"sudo dnf install -y {packages} postgresql-" in system.run(code=1)
+
+
+def test_python_3_13_needs_nothing_to_build_coincurve(system):
+    system.add("python3-dev", "python3-venv", "gcc", "libgmp-dev", "postgresql")
+    system.add(python3=PYTHON.replace("3.15", "3.13"))
+    assert system.run() == f"{system.root}/bin/python3"
 
 
 def test_the_checkouts_python_is_preferred_unless_another_was_requested(system):
@@ -225,7 +231,7 @@ def test_an_unsupported_python_is_replaced_unless_it_was_requested(system):
     system.add(sudo=SUDO)
     assert system.run() == f"{system.root}/{DOWNLOADED_PYTHON}"
     refusal = system.run("PYTHON=python3 scripts/check-prerequisites", code=1)
-    assert "PYTHON=python3: not Python 3.13" in refusal
+    assert "PYTHON=python3: not Python 3.15" in refusal
 
 
 def test_an_old_node_js_is_refused_before_anything_is_installed(system):

@@ -82,7 +82,7 @@ async def test_requests_for_a_pending_round_share_one_write(member):
 
 
 @pytest.mark.parametrize(
-    ("pairs", "rounds"), [(recorder.BATCH_PAIRS, 1), (1, recorder.FETCHED_MAX // 4)]
+    ("pairs", "rounds"), [(recorder.BATCH_PAIRS, 1), (1, recorder.FETCHED_MAX // 2)]
 )
 async def test_many_quotes_are_written_early(member, monkeypatch, pairs, rounds):
     monkeypatch.setattr(recorder, "trace", lambda _outcome: {})
@@ -94,6 +94,6 @@ async def test_many_quotes_are_written_early(member, monkeypatch, pairs, rounds)
 
 
 async def test_catching_up_is_written_before_the_limit(member):
-    count = recorder.PENDING_MAX // 2
+    count = recorder.PENDING_MAX - 1
     member.observe(*range(1, count + 1))
     assert await member.wait_for_write() == count

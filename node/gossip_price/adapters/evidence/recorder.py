@@ -29,9 +29,9 @@ log = logging.getLogger(__name__)
 #: The delay before a write. By then, a round has normally been voted on and fits in one entry.
 WRITE_DELAY_S: Final = 0.5
 #: Short rounds share a write for this long, because most of a small write's cost is fixed.
-#: Rounds of the default 15 s do not wait.
-BATCH_S: Final = 14.0
-#: A batch ends early with the quotes of this many pairs, or at a quarter of either limit below.
+#: Rounds of 30 s or more do not wait.
+BATCH_S: Final = 29.0
+#: A batch ends early with the quotes of this many pairs, or well before either limit below.
 BATCH_PAIRS: Final = 128
 #: Limits on what awaits a write. Catching up adds many rounds at once, but none with quotes.
 PENDING_MAX: Final = 1_024
@@ -76,7 +76,7 @@ class EvidenceRecorder:
         if self._get_entry(epoch, round_):
             self._fetched[round_, epoch] = outcomes
             self._fetched_pairs += sum(len(outcome.plan.pairs) for outcome in outcomes)
-            if self._fetched_pairs >= BATCH_PAIRS or len(self._fetched) >= FETCHED_MAX // 4:
+            if self._fetched_pairs >= BATCH_PAIRS or len(self._fetched) >= FETCHED_MAX // 2:
                 self._is_batch_full.set()
 
     def observe(self, event: Diagnostic) -> None:

@@ -17,8 +17,8 @@ DELAY_S = 0.01
 class RunningMember(RecordingMember):
     """A member whose recorder runs. `writes` receives the number of rounds in each write."""
 
-    def __init__(self, directory):
-        super().__init__(directory, NETWORK)
+    def __init__(self, directory, network=NETWORK):
+        super().__init__(directory, network)
         self.writes = asyncio.Queue()
         loop = asyncio.get_running_loop()
         append = self.recorder.file.append
@@ -60,6 +60,19 @@ async def member(tmp_path, monkeypatch, request):
 async def test_batch_is_written_without_a_further_round(member):
     member.observe(1, 2)
     assert await member.wait_for_write() == 2
+
+
+@pytest.mark.parametrize("interval", [15, 60, 600])
+async def test_default_and_longer_rounds_wait_for_no_batch(tmp_path, monkeypatch, interval):
+    monkeypatch.setattr(recorder, "WRITE_DELAY_S", DELAY_S)
+    monkeypatch.setattr(recorder, "BATCH_S", 3600)
+    member = RunningMember(tmp_path, make_network(4, interval=interval))
+    assert await member.wait_for_write() == 0
+    for index in (0, 0, 1):  # the second event is late
+        member.observe(index)
+        assert await member.wait_for_write() == 1
+    member.task.cancel()
+    await asyncio.wait([member.task])
 
 
 async def test_shutdown_writes_the_batch(member):

@@ -28,8 +28,9 @@ log = logging.getLogger(__name__)
 
 #: The delay before a write. By then, a round has normally been voted on and fits in one entry.
 WRITE_DELAY_S: Final = 0.5
-#: Short rounds share a write for this long, because most of a small write's cost is fixed.
-#: Rounds of 30 s or more do not wait.
+#: Rounds with a shorter interval share a write for `BATCH_S`, because most of a small write's cost
+#: is fixed. For all others, that would save too little to risk their evidence in a crash.
+UNBATCHED_INTERVAL_S: Final = 15
 BATCH_S: Final = 29.0
 #: A batch ends early with the quotes of this many pairs, or well before either limit below.
 BATCH_PAIRS: Final = 128
@@ -125,9 +126,11 @@ class EvidenceRecorder:
         await self.flush()
         while True:
             await self._changed.wait()
-            with suppress(TimeoutError):
-                async with asyncio.timeout_at(batch_end_s):
-                    await self._is_batch_full.wait()
+            document = self._get_chain().get_current(self._clock.now().wall_ms // 1000)
+            if document.interval < UNBATCHED_INTERVAL_S:
+                with suppress(TimeoutError):
+                    async with asyncio.timeout_at(batch_end_s):
+                        await self._is_batch_full.wait()
             batch_end_s = loop.time() + BATCH_S
             await asyncio.sleep(WRITE_DELAY_S)
             await self.flush()

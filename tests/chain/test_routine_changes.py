@@ -112,7 +112,7 @@ async def test_unaffected_pair_is_readable_through_routine_changes(anvil, tmp_pa
             reading = asyncio.create_task(asyncio.to_thread(consumer.run))
             try:
                 for consumer.change, change in changes.items():
-                    await run("network", "next", str(file), *change, "--lead", "8s", "--proven")
+                    await run("network", "next", str(file), *change, "--lead", "11s", "--proven")
                     start = read_network(file).epochs[-1].start
                     await asyncio.sleep(start + ORDER_DELAY_S + 5 - time.time())
             finally:

@@ -187,7 +187,9 @@ class Network:
                 with urllib.request.urlopen(url, timeout=10) as response:
                     text: str = response.read().decode()
                     return text
-            except (OSError, urllib.error.URLError):
+            except OSError as error:
+                if isinstance(error, urllib.error.HTTPError):
+                    error.close()
                 forward.close()
                 return None
 

@@ -38,8 +38,9 @@ def wait_until_disconnected(port: int) -> None:
             with urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=5):
                 pass
         except urllib.error.HTTPError as error:
-            if b"not connected to any peer" in error.read():
-                return
+            with error:
+                if b"not connected to any peer" in error.read():
+                    return
         time.sleep(0.2)
     pytest.fail("the removed member still has connections")
 

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import threading
 import time
+import urllib.error
 import urllib.request
 from collections.abc import Callable
 from pathlib import Path
@@ -227,8 +228,12 @@ class LiveNetwork:
     def get(self, index: int, path: str) -> bytes:
         """GET `path` from node `index` and return the body. Raises on an HTTP error status."""
         url = f"http://127.0.0.1:{self.port + index}{path}"
-        with urllib.request.urlopen(url, timeout=DEADLINE_S) as response:
-            return bytes(response.read())
+        try:
+            with urllib.request.urlopen(url, timeout=DEADLINE_S) as response:
+                return bytes(response.read())
+        except urllib.error.HTTPError as error:
+            error.close()
+            raise
 
     def list_prices(self, index: int, limit: int) -> list[str]:
         """Return the IDs of all prices that node `index` serves, following pagination."""

@@ -11,6 +11,7 @@ import time
 from contextlib import suppress
 
 import httpx
+import pytest
 
 from chain.client import RevertError
 from chain.programs import KEY, start_anvil
@@ -189,6 +190,7 @@ def list_proposed_pairs(host):
     (host.directory / "manifest.yaml").write_text(read_file(host, "manifest.yaml") + entries)
 
 
+@pytest.mark.long
 def test_consumers_continue_after_each_mistake_is_repaired(anvil, postgres_server, tmp_path):
     with Hosts(tmp_path, postgres_server) as hosts, start_anvil() as chain:
         chain.compiled = anvil.compiled

@@ -18,6 +18,7 @@ NEW_FIELD = "purpose"
 CRD = "pricenetworks.gossip-price.io"
 
 
+@pytest.mark.long
 def test_operator_upgrade_and_reinstall_restart_no_network_pod(
     cluster: Cluster, release: Release, main_network: Network, tmp_path: Path
 ) -> None:

@@ -57,6 +57,7 @@ async def read_round(page: Page) -> str:
     return await shown.get_attribute("datetime") or ""
 
 
+@pytest.mark.long
 def test_conditions_match_peers_and_prices_in_node_api(main_network: Network) -> None:
     pods = [pod["metadata"]["name"] for pod in main_network.find_node_pods().values()]
     networks = [fetch_json(main_network, pod, "network") for pod in pods]

@@ -46,6 +46,7 @@ def check_as_consumer(network: Network, directory: Path) -> None:
     guide.run("Give consumers the trusted hash", edits=edits, shows="0x.*all proven and current")
 
 
+@pytest.mark.long
 def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
     rotating: Network, tmp_path: Path
 ) -> None:
@@ -91,6 +92,7 @@ def test_replicas_follow_a_rotation_and_serve_with_the_reader_role(
     assert list(outcomes.values()) == ["reached", "blocked"]
 
 
+@pytest.mark.long
 def test_replicas_serve_while_a_pod_is_replaced_and_scale(rotating: Network) -> None:
     network = rotating
     started = time.monotonic()

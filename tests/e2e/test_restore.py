@@ -26,6 +26,7 @@ def target(rotating: Network) -> Iterator[Network]:
         yield network
 
 
+@pytest.mark.long
 def test_network_is_restored_into_another_namespace(
     rotating: Network, target: Network, tmp_path: Path
 ) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from e2e.api import Object
 from e2e.cluster import Cluster
 from e2e.network import Network, is_pod_ready
@@ -10,6 +12,7 @@ from e2e.rounds import check_no_round_lost, get_round
 from e2e.waiting import eventually
 
 
+@pytest.mark.long
 def test_killing_each_component_causes_no_lost_round_or_double_vote(
     cluster: Cluster, main_network: Network
 ) -> None:

@@ -9,6 +9,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
+import pytest
+
 from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.privileges import find_libfaketime
@@ -23,6 +25,7 @@ BEHIND_S: Final = 600
 AHEAD_S: Final = 8 * 3_600
 
 
+@pytest.mark.long
 def test_member_with_a_wrong_clock_is_not_counted_and_signs_again_once_corrected(
     work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:

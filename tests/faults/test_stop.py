@@ -7,6 +7,8 @@ import time
 from pathlib import Path
 from typing import Final
 
+import pytest
+
 from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.real_network import MEMBERS, RealNetwork
@@ -17,6 +19,7 @@ from gossip_price.network.transports import TransportChoice
 STOPPED_S: Final = 60
 
 
+@pytest.mark.long
 def test_node_rejoins_after_suspension_and_others_continue(
     work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:

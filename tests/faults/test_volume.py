@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
+import pytest
 from msgspec.structs import replace
 
 from faults.fault_network import filter_events
@@ -75,6 +76,7 @@ def write_journal(network: RealNetwork, node: int, records: Sequence[Record]) ->
     journal.close()
 
 
+@pytest.mark.long
 def test_node_with_lost_journal_catches_up_from_peers_not_database(
     work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:

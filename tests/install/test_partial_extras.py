@@ -36,7 +36,11 @@ if "libp2p" not in sys.argv:
 """
 #: No command needs the other extras in order to load.
 CHOICES = ["node", "local", "push", "operator"]
-SUBSETS = [one for size in range(len(CHOICES)) for one in combinations(CHOICES, size)]
+SUBSETS = [
+    pytest.param(one, marks=[pytest.mark.long] if size > 1 else [])
+    for size in range(len(CHOICES))
+    for one in combinations(CHOICES, size)
+]
 NEEDS = EXTRAS | {"verify": (), "export": (), "network": (), "operator": ("operator",)}
 
 

@@ -160,6 +160,7 @@ def test_oldest_allowed_dependencies_store_a_price(wheel, python_3_13, tmp_path)
     assert "all invariants held" in installed.run("gossip-price", "simulate", "--seed", "1")
 
 
+@pytest.mark.long
 def test_operator_extra_can_be_added_after_the_wheel_is_deleted(wheel, tmp_path):
     download = Path(shutil.copy(wheel, tmp_path))
     installed = install_with_coincurve(tmp_path / "venv", download)

@@ -131,6 +131,7 @@ def check_pusher_below_base_fee(members):
                 pusher.kill()
 
 
+@pytest.mark.long
 def test_explains_five_causes_after_all_members_restart(tmp_path, monkeypatch, postgres_url):
     monkeypatch.delenv("COLUMNS", raising=False)
     options = "--interval", "4s", "--settle", "2s", "--pairs", ",".join(SENTENCES)

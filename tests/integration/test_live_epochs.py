@@ -62,6 +62,7 @@ def read_rounds(url: str) -> list[tuple[int, str, list[str]]]:
     return asyncio.run(read())
 
 
+@pytest.mark.long
 def test_scales_from_4_to_5_members_and_back_without_losing_a_round(place: Path) -> None:
     server = EmbeddedPostgres(place / "postgres")
     try:

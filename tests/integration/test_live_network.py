@@ -54,6 +54,7 @@ def start_postgres(directory: Path) -> tuple[EmbeddedPostgres, str]:
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_prices_continue_after_kills_and_every_row_verifies(place: Path) -> None:
     """Kill a node and the bootstrap node, then stop the network and start it again."""
     server, url = start_postgres(place / "postgres")
@@ -120,6 +121,7 @@ def test_prices_continue_after_kills_and_every_row_verifies(place: Path) -> None
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_prices_proven_during_database_outage_are_stored_afterwards(
     place: Path,
 ) -> None:
@@ -171,6 +173,7 @@ def test_prices_proven_during_database_outage_are_stored_afterwards(
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_duplicate_instance_reports_the_original_and_does_not_block_it(place: Path) -> None:
     """The original member restarts and signs again while the duplicate is still running."""
     port = find_free_ports(6)
@@ -211,6 +214,7 @@ def test_duplicate_instance_reports_the_original_and_does_not_block_it(place: Pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("transport", ["builtin", "py-libp2p"])
+@pytest.mark.long
 def test_round_of_a_frozen_leader_is_proven_before_any_fallback_slot(place, transport):
     port = find_free_ports(5)
     options = ("--transport", transport, "--interval", "1s", "--port", str(port))

@@ -55,6 +55,7 @@ async def list_metadata(api: Api) -> dict[str, Object]:
 
 
 @pytest.mark.usefixtures("policy")
+@pytest.mark.long
 async def test_inherited_label_ends_the_stall_and_entries_can_be_changed(
     cluster: Cluster, api: Api, kubelet: Kubelet
 ) -> None:

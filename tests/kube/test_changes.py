@@ -6,6 +6,8 @@ import asyncio
 import re
 from pathlib import Path
 
+import pytest
+
 from gossip_price.network.document import Document, NetworkFile
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster
@@ -24,6 +26,7 @@ def read_output(heading: str, number: int = 0) -> list[str]:
     return read_block(PAGE, heading, number, language="text").split()
 
 
+@pytest.mark.long
 async def test_every_change_of_the_guide(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator, tmp_path: Path
 ) -> None:

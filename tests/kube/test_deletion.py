@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from gossip_price_operator.resources.metadata import RETAINED
 from support.kube.kube_api import OWN, Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
@@ -119,6 +121,7 @@ async def test_changing_policy_to_retain_removes_owner_references(
     await eventually("the keys have no owner", are_free)
 
 
+@pytest.mark.long
 async def test_journals_follow_the_policy_also_while_scaled_down(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

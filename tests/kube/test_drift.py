@@ -7,6 +7,8 @@ import base64
 from functools import partial
 from typing import Any
 
+import pytest
+
 from support.kube.kube_api import Api, Object, eventually
 from support.kube.kube_cluster import Cluster, format_write
 from support.kube.kube_kubelet import Kubelet, stop_task
@@ -222,6 +224,7 @@ async def test_server_side_apply_preserves_fields_of_other_managers(
     assert applied > 10
 
 
+@pytest.mark.long
 async def test_contested_object_is_reported_and_retried_with_backoff(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

@@ -102,6 +102,7 @@ async def test_edit_is_reverted_in_mid_rollout(network: Network) -> None:
     assert [name for name in network.kubelet.started if name != "eth-node-3"] == ["eth-node-0"] * 2
 
 
+@pytest.mark.long
 async def test_second_edit_overtakes_the_first(network: Network) -> None:
     await network.edit(nodes={"count": 5, "image": SECOND}, pairs=["BTC-USD", "ETH-USD"])
     await wait_condition(network.api, "Reconciling", "True")
@@ -109,6 +110,7 @@ async def test_second_edit_overtakes_the_first(network: Network) -> None:
     assert (await network.check())[1].pairs == ("BTC-USD", "ETH-USD")
 
 
+@pytest.mark.long
 async def test_edits_are_applied_when_the_operator_returns(
     network: Network, operator: Operator
 ) -> None:

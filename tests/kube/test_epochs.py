@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from gossip_price_operator.model import names
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster
@@ -12,6 +14,7 @@ from support.kube.kube_networks import make_network, wait_ready
 from support.kube.kube_operator import Operator
 
 
+@pytest.mark.long
 async def test_mistyped_pair_can_be_corrected_without_a_proven_price(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_extensions import MIRROR, break_api_group, rewrite_images
@@ -12,6 +14,7 @@ from support.kube.kube_networks import make_network, wait_ready
 from support.kube.kube_operator import Operator
 
 
+@pytest.mark.long
 async def test_webhook_that_rewrites_images_blocks_no_change_and_causes_no_restart(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator, tmp_path: Path
 ) -> None:

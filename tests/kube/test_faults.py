@@ -151,6 +151,7 @@ async def test_scaling_keeps_quorum_and_keys_despite_crash_after_every_write(
     "status",
     [409, 429, 500, *(pytest.param(code, marks=pytest.mark.long) for code in (410, 503, 0))],
 )
+@pytest.mark.long
 async def test_api_server_errors_are_retried(
     cluster: Cluster,
     api: Api,
@@ -199,6 +200,7 @@ async def test_operator_stays_live_and_recovers_after_api_server_outage(
 
 
 @pytest.mark.parametrize("watch", ["fails", "is silent", "is slow"])
+@pytest.mark.long
 async def test_resync_compensates_for_broken_watch(
     cluster: Cluster,
     api: Api,

@@ -107,6 +107,7 @@ async def test_steady_state_reconciliation_writes_nothing(
     assert count_reads(cluster, api.namespace) >= reconciliations + 20
 
 
+@pytest.mark.long
 async def test_status_is_written_at_most_once_per_round(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
@@ -240,6 +241,7 @@ async def test_invalid_spec_is_reported_and_workloads_are_unchanged(
     assert await api.snapshot() == before
 
 
+@pytest.mark.long
 async def test_events_are_not_repeated_after_operator_restart(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
@@ -268,6 +270,7 @@ async def test_events_are_not_repeated_after_operator_restart(
     assert "spec.access.peers.admitted[0]" in described
 
 
+@pytest.mark.long
 async def test_paused_network_is_not_modified(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

@@ -55,6 +55,7 @@ async def assign_address(api: Api) -> None:
     await api.change("ingresses", "prices-nodes", {"status": status}, "status")
 
 
+@pytest.mark.long
 async def test_network_is_started_pinned_monitored_and_published(
     cluster: Cluster, api: Api, kubelet: Kubelet, guide: Guide, tmp_path: Path
 ) -> None:

@@ -72,6 +72,7 @@ async def wait_status(api: Api, name: str) -> None:
     await eventually(f"{api.namespace}/{name} has a status", has_status)
 
 
+@pytest.mark.long
 async def test_namespace_is_watched_again_and_does_not_affect_another(
     api: Api, operator: Operator
 ) -> None:
@@ -106,6 +107,7 @@ async def test_namespace_is_watched_again_and_does_not_affect_another(
     await wait_status(other, "new")
 
 
+@pytest.mark.long
 async def test_failing_kind_affects_no_other_and_missed_deletion_is_reconciled(
     cluster: Cluster, api: Api, proxy: Proxy, operator: Operator
 ) -> None:

@@ -61,7 +61,17 @@ async def test_table_has_every_kind_of_fault():
     assert {case.kind for case in FAULTS.values()} == set(get_args(FaultKind)) - {"waiting"}
 
 
-@pytest.mark.parametrize("name", FAULTS)
+def list_cases():
+    """Return the names of the faults. Each but the first of its kind is marked as long."""
+    kinds = set()
+    cases = []
+    for name, case in FAULTS.items():
+        cases.append(pytest.param(name, marks=[pytest.mark.long] if case.kind in kinds else []))
+        kinds.add(case.kind)
+    return cases
+
+
+@pytest.mark.parametrize("name", list_cases())
 async def test_fault_shows_in_every_view(name, open_page, monkeypatch, capsys, tmp_path):
     case = FAULTS[name]
     monkeypatch.delenv("COLUMNS", raising=False)

@@ -48,6 +48,7 @@ async def expect_another_price(page: Page) -> None:
     )
 
 
+@pytest.mark.long
 async def test_dashboard_follows_real_network_through_failures(
     network: LiveNetwork, open_page: OpenPage, console_errors: list[str], expected_errors: list[str]
 ) -> None:

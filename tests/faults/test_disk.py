@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from faults.fault_network import filter_events
 from faults.fault_table import report
 from faults.privileges import require_root
@@ -41,6 +43,7 @@ def fill(path: Path) -> None:
             return
 
 
+@pytest.mark.long
 def test_node_signs_on_a_full_disk_but_not_without_its_journal(
     work_dir: Path, postgres: EmbeddedPostgres, template: str, transport: TransportChoice
 ) -> None:

@@ -49,6 +49,7 @@ def use_signer(network: RealNetwork, node: int, uri: str) -> None:
         pytest.param(4 * ("web3signer",), 20, id="web3signer", marks=pytest.mark.long),
     ],
 )
+@pytest.mark.long
 def test_no_round_is_lost(
     work_dir: Path,
     postgres: EmbeddedPostgres,

@@ -29,11 +29,11 @@ _PROGRAM: Final = "/opt/anvil"
 
 
 def find_anvil() -> Path:
-    """Return anvil's Linux binary. Install it unless `make test-chain` has done so."""
+    """Return anvil's Linux binary. It is a separate copy, which `make test-chain` leaves alone."""
     locked = ROOT / "tests" / "chain"
     own = ROOT / "build" / "e2e" / "chain"
     pattern = "node_modules/@foundry-rs/anvil-linux-*/bin/anvil"
-    if found := [*locked.glob(pattern), *own.glob(pattern)]:
+    if found := list(own.glob(pattern)):
         return found[0]
     own.mkdir(parents=True, exist_ok=True)
     for name in ("package.json", "package-lock.json"):

@@ -199,7 +199,6 @@ def test_containers_are_restricted_and_see_only_their_own_secrets(server):
     assert not [secret for secret in secrets if any(secret in text for text in visible)]
 
 
-@pytest.mark.long
 def test_repeated_commands_replace_nothing(server):
     backup = server.back_up()
     assert backup.stat().st_mode & 0o777 == 0o600
@@ -224,7 +223,6 @@ def test_each_step_of_the_guide_saved_what_it_created(server):
     assert third - second == {"wallet/deployment.json"}
 
 
-@pytest.mark.long
 def test_prices_file_only_adds_prices_and_must_be_whole_and_of_this_network(server, tmp_path):
     def list_rounds():
         return set(server.query("SELECT round FROM prices"))

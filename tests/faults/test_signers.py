@@ -45,8 +45,8 @@ def use_signer(network: RealNetwork, node: int, uri: str) -> None:
     ("schemes", "count"),
     [
         pytest.param(("file", "keystore", "awskms", "web3signer"), 3, id="all-signers"),
-        pytest.param(4 * ("awskms",), 20, id="awskms", marks=pytest.mark.long),
-        pytest.param(4 * ("web3signer",), 20, id="web3signer", marks=pytest.mark.long),
+        pytest.param(4 * ("awskms",), 20, id="awskms"),
+        pytest.param(4 * ("web3signer",), 20, id="web3signer"),
     ],
 )
 @pytest.mark.long

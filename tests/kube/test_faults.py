@@ -147,10 +147,7 @@ async def test_scaling_keeps_quorum_and_keys_despite_crash_after_every_write(
     assert Counter(kubelet.started).most_common(1)[0][1] == 1
 
 
-@pytest.mark.parametrize(
-    "status",
-    [409, 429, 500, *(pytest.param(code, marks=pytest.mark.long) for code in (410, 503, 0))],
-)
+@pytest.mark.parametrize("status", [409, 410, 429, 500, 503, 0])
 @pytest.mark.long
 async def test_api_server_errors_are_retried(
     cluster: Cluster,

@@ -23,7 +23,6 @@ from support.kube.kube_rbac import find_denied, find_unused
 
 
 @pytest.mark.usefixtures("no_other_networks")
-@pytest.mark.long
 async def test_every_permission_is_used(cluster: Cluster, api: Api, kubelet: Kubelet) -> None:
     # Watching all namespaces needs the most permissions.
     operator = Operator(cluster, api.namespace)

@@ -25,15 +25,16 @@ from install_packages import (
 )
 
 CONSTRAINTS: Final = Path("constraints.txt")
-#: Some releases have wheels for older Pythons only, and no source.
-_TARGET: Final = ("--python-version", "3.15", "--python-platform", "linux")
+#: The oldest supported Python, which needs the most packages.
+_TARGET: Final = ("--python-version", "3.13.0", "--python-platform", "linux")
 REQUIREMENTS: Final = (
     "pyproject.toml",
     "scripts/website/requirements.txt",
     "tests/foundry/slither-requirements.txt",
 )
-#: The tools that scripts install, and what only Python 3.13 needs.
-_OTHERS: Final = ("uv", *SBOM_TOOLS, "backports.zstd")
+_TOOLS: Final = ("uv", *SBOM_TOOLS)
+#: libp2p's dependency, without a release that has neither source nor wheels after Python 3.13.
+_INSTALLABLE: Final = "miniupnpc!=2.3.5"
 #: Slither declares an older web3, but is installed without it: see its requirements file.
 _OVERRIDE: Final = "web3>=8,<9"
 
@@ -46,7 +47,7 @@ def resolve(previous: str, packages: Sequence[str]) -> str | None:
     upgrade = [f"--upgrade-package={name}" for name in packages] or ["--upgrade"]
     with tempfile.TemporaryDirectory() as directory:
         tools, override, pins = (Path(directory, name) for name in ("tools", "override", "pins"))
-        tools.write_text("\n".join(_OTHERS))
+        tools.write_text("\n".join([*_TOOLS, _INSTALLABLE]))
         override.write_text(_OVERRIDE)
         pins.write_text(previous)  # uv keeps the versions in its output file, except for upgrades
         is_resolved = install_uv() and run_module(

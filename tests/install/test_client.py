@@ -40,9 +40,9 @@ with Client(sys.argv[2:], sys.argv[1]) as client:
 """
 
 
-def install_client(path, wheel, *others):
+def install_client(path, wheel):
     """Install the wheel with plain pip, and without building anything."""
-    return VirtualEnvironment.create(path, "--only-binary", ":all:", f"{wheel}[client]", *others)
+    return VirtualEnvironment.create(path, "--only-binary", ":all:", f"{wheel}[client]")
 
 
 @pytest.fixture(scope="module")
@@ -97,7 +97,8 @@ def test_command_with_keys_says_how_to_build_coincurve(client, command):
 
 @pytest.mark.long
 def test_web3_program_streams_through_a_key_rotation_beside_a_faulty_node(wheel, tmp_path):
-    installed = install_client(tmp_path, wheel, "web3")
+    installed = install_client(tmp_path, wheel)
+    installed.run("python", "-m", "pip", "install", "web3")  # one of its dependencies has no wheel
     keys = tmp_path / "new-member"
     new = json.loads(run_command("keys", "new", "--data", str(keys), "--json").stdout)
     with ExitStack() as stack:

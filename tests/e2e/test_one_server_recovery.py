@@ -196,11 +196,11 @@ def test_server_of_the_last_release_keeps_its_keys_through_an_upgrade(server, ou
         if base := os.environ.get("OLDER_PYTHON_IMAGE"):
             older.setenv("PYTHON_IMAGE", base)
         server.follow("Set up the server")
-    # A server that 0.7.0 created keeps the default project through every upgrade.
-    server.run("sed -i /COMPOSE_PROJECT_NAME/d .env")
-    server.wait_for_status("\nhealthy")
-    entry = server.run("./manage keys 2>/dev/null")
-    saved = read_archive(server.back_up())
+        # A server that 0.7.0 created keeps the default project through every upgrade.
+        server.run("sed -i /COMPOSE_PROJECT_NAME/d .env")
+        server.wait_for_status("\nhealthy")
+        entry = server.run("./manage keys 2>/dev/null")
+        saved = read_archive(server.back_up())
 
     shutil.rmtree(server.clone / "node")
     server.pull()

@@ -64,7 +64,7 @@ jobs:
         with: { node-version: 26 }
       - uses: actions/setup-python@v6
         with: { python-version-file: .python-version }
-      - run: make test-interop
+      - run: make test-interop MARKERS=
 
   system:
     uses: ./.github/workflows/system.yml

@@ -8,7 +8,7 @@ permissions:
   contents: read
 
 jobs:
-  # make test-long, with one runner per suite. ci.yml runs the long tests of test-chain.
+  # make test-long, with one runner per suite. ci.yml runs the long tests of test-chain and test-interop.
   test-long:
     uses: ./.github/workflows/system.yml
     with: { markers: long, helm: v3.17.0 } # the oldest supported Helm

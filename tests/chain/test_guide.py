@@ -113,6 +113,7 @@ def sign_with_real_pool(manifest: dict) -> float:
             feed.terminate()
 
 
+@pytest.mark.long
 def test_pool_is_priced_by_the_manifest(anvil, terminal) -> None:
     with start_anvil("--timestamp", str(int(time.time()) - 3_600), "--chain-id", "8453") as chain:
         chain.compiled = anvil.compiled

@@ -19,6 +19,7 @@ def assert_shown(output, number):
     assert set(shown) - {"…"} <= set(output.splitlines()), output
 
 
+@pytest.mark.long
 def test_guide_prices_a_pool_in_dollars(anvil, tmp_path):
     with start_anvil(*list_anvil_options()) as chain:
         chain.compiled = anvil.compiled

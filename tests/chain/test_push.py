@@ -74,6 +74,7 @@ async def test_handover_and_prices_are_mined(tmp_path: Path, version: int, is_le
     node.journal.close()
 
 
+@pytest.mark.long
 async def test_deployment_and_update_pass_a_small_rate_limit(tmp_path: Path, capsys) -> None:
     network = make_network(4, start=int(time.time()) // 15 * 15)
     node = ApiNode(network, tmp_path)

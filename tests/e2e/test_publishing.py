@@ -254,11 +254,12 @@ def fail_command(directory, program, pattern):
     ("program", "pattern", "kept"),
     [
         ("docker", "manifest*push*/operator:*", ["node"]),
-        pytest.param("docker", "manifest*push*/node:*", [], marks=pytest.mark.long),
-        pytest.param("docker", "push*/operator:*", ["node"], marks=pytest.mark.long),
-        pytest.param("helm", "push*", PARTS, marks=pytest.mark.long),
+        ("docker", "manifest*push*/node:*", []),
+        ("docker", "push*/operator:*", ["node"]),
+        ("helm", "push*", PARTS),
     ],
 )
+@pytest.mark.long
 def test_interrupted_release_is_completed_and_keeps_what_it_pushed(
     checkout, registry, prebuilt, tmp_path, program, pattern, kept
 ):

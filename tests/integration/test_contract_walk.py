@@ -31,6 +31,7 @@ def read_arguments(number: int, edits: dict[str, str]) -> list[str]:
     return shlex.split(block.replace("\\\n", ""))[1:]
 
 
+@pytest.mark.long
 def test_documented_commands_store_a_price_in_a_contract(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("wallet.key").write_text(KEY.hex())

@@ -45,6 +45,7 @@ def user(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.long
 def test_token_is_stored_beside_two_pairs_from_exchanges(user):
     lines = user.run(read_block(GUIDE, "Check the price")).splitlines()
     shown = read_block(GUIDE, "Check the price", language="text").splitlines()

@@ -57,6 +57,7 @@ def expect(prometheus: Prometheus, colors: dict[str, str]) -> None:
     assert longest < len(PAIRS), "a panel shows every pair"
 
 
+@pytest.mark.long
 def test_each_outage_colors_its_own_tiles(postgres: EmbeddedPostgres, tmp_path: Path) -> None:
     port = find_free_ports(6)
     targets = [f"127.0.0.1:{port + number}" for number in range(5)]

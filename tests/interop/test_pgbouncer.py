@@ -187,6 +187,7 @@ async def test_format1_database_is_migrated_and_verified(pooled_url: str, empty_
     assert await list_prepared_statements(pooled_url) == []
 
 
+@pytest.mark.long
 def test_network_stores_through_neons_url_and_keeps_signing_when_it_refuses_the_server(
     empty_url: str, place: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shlex
 
+import pytest
+
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from support.kube.kube_api import Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
@@ -68,6 +70,7 @@ async def test_deleted_claim_keeps_its_pod_and_its_loss_needs_an_acknowledgement
     assert kubelet.started == []
 
 
+@pytest.mark.long
 async def test_full_volume_and_deleted_secret_restart_no_node(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
@@ -111,6 +114,7 @@ async def test_full_volume_and_deleted_secret_restart_no_node(
     assert kubelet.started == []
 
 
+@pytest.mark.long
 async def test_external_database_loses_its_secret_and_then_its_data(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

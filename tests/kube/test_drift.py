@@ -103,6 +103,7 @@ async def test_edited_pod_templates_are_restored(
     await wait_ready(cluster, api)
 
 
+@pytest.mark.long
 async def test_deleted_key_secret_is_reported_while_other_repairs_continue(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
@@ -153,6 +154,7 @@ async def test_lost_passwords_are_regenerated_and_postgres_restarts(
     await wait_ready(cluster, api)
 
 
+@pytest.mark.long
 async def test_lost_epoch_record_is_reported_and_not_recreated(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

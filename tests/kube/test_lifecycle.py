@@ -169,6 +169,7 @@ async def test_network_with_long_rounds_is_ready_once_sources_respond(
     await wait_condition(api, "PricesFlowing", "Unknown", "FirstPriceDue")
 
 
+@pytest.mark.long
 async def test_network_with_short_rounds_is_ready_after_first_price(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:
@@ -206,6 +207,7 @@ async def test_observed_generation_is_negative_before_first_reconciliation(
     assert network["status"] == {"observedGeneration": -1}
 
 
+@pytest.mark.long
 async def test_conditions_track_loss_and_recovery_of_peers_and_prices(
     cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
 ) -> None:

@@ -67,6 +67,7 @@ async def test_admission_rules_apply(api):
 
 
 @pytest.mark.usefixtures("operator", "kubelet")
+@pytest.mark.long
 async def test_every_example_is_reconciled(cluster, api):
     for name, data in SECRETS.items():
         await api.create("secrets", {"metadata": {"name": name}, "stringData": data})

@@ -59,7 +59,6 @@ async def follow(*options: str) -> None:
             pass
 
 
-@pytest.mark.long
 def test_prices_are_pulled_through_a_key_rotation(anvil, tmp_path, capsys) -> None:
     port = find_free_ports(6)
     file = tmp_path / "data/network.json"

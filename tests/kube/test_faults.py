@@ -181,7 +181,6 @@ def pass_all(_request: ProxiedRequest) -> Fault | None:
     return None
 
 
-@pytest.mark.long
 async def test_operator_stays_live_and_recovers_after_api_server_outage(
     cluster: Cluster, api: Api, kubelet: Kubelet, proxy: Proxy, proxied_operator: Operator
 ) -> None:

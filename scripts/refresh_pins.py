@@ -33,7 +33,7 @@ REQUIREMENTS: Final = (
     "tests/foundry/slither-requirements.txt",
 )
 _TOOLS: Final = ("uv", *SBOM_TOOLS)
-#: libp2p's dependency, without a release that has neither source nor wheels after Python 3.13.
+#: libp2p needs miniupnpc. This release has no source, and no wheel after Python 3.13.
 _INSTALLABLE: Final = "miniupnpc!=2.3.5"
 #: Slither declares an older web3, but is installed without it: see its requirements file.
 _OVERRIDE: Final = "web3>=8,<9"

@@ -18,6 +18,7 @@ from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.network.epochs import EpochChain
 from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.runtime.manifest_watch import ManifestWatch
 from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.parse import make_resource
@@ -114,7 +115,7 @@ class Host:
 
     def quote(self, source, market):
         if source == "pool" and market != "POOL-USD":
-            return SourceError("unlisted", "no such market")
+            return SourceError(Reason.UNLISTED, "no such market")
         if market == "DERIVED-ETH":
             return Quote(Decimal(5), 0)
         usd = 2 if source == "pool" else QUOTES.get(market, NAMESAKE)

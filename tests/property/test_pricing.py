@@ -11,13 +11,14 @@ from hypothesis import strategies as st
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
 from gossip_price.pricing.aggregation import aggregate
 from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.reasons import Reason
 
 LIMIT = Decimal("0.05")
 CALM = st.decimals("2990", "3010", places=2)
 CRASH = st.decimals("1000", "4000", places=2)
 ANY = CRASH | st.decimals("1e-9", "7e10", places=9)
 VOLUMES = st.none() | st.decimals("1e-9", "1e9", places=9)
-DOWN = SourceError("timeout", "no response")
+DOWN = SourceError(Reason.TIMEOUT, "no response")
 BOUNDS = st.builds(
     PriceBounds,
     min_price=st.none() | st.decimals("1", "2500", places=0),

@@ -61,6 +61,7 @@ from gossip_price.parsing.problems import ProblemsError
 from gossip_price.pricing.combining import Combination, ResultsBySource
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 
 EXIT_OK: Final = 0
@@ -328,7 +329,7 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
         derived=resolve_derived(configured.derived, configured.sources),
         min_sources=configured.min_sources,
         bounds=bounds,
-        unlisted={(one.source, one.pair) for one in responses if one.reason == "unlisted"},
+        unlisted={(one.source, one.pair) for one in responses if one.reason is Reason.UNLISTED},
     )
     ambiguous, dependent, fragile = review(query.pairs)
     if query.others:
@@ -396,7 +397,7 @@ def _cross_check(
 
 def _has_problem(response: SourceAnswer) -> bool:
     """Return whether a source failed or deviates. Not listing a pair is not a failure."""
-    is_wrong = response.reason not in ("", "unlisted")
+    is_wrong = response.reason not in (None, Reason.UNLISTED)
     return is_wrong or abs(response.deviation_bp or 0) > MAX_DEVIATION_BP
 
 

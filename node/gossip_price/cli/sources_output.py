@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from decimal import Context, Decimal
+from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 from gossip_price.adapters.sources import SourceAnswer
@@ -12,12 +12,12 @@ from gossip_price.adapters.sources.cross_check import Comparison
 from gossip_price.adapters.sources.pools.description import PoolDescription, Token
 from gossip_price.adapters.sources.response import show
 from gossip_price.markets.chain_markets import NATIVE
+from gossip_price.markets.conversions import shorten
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP
 from gossip_price.pricing.pool_median import SAMPLES, describe_depth
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
 
-_DIGITS: Final = Context(prec=10)
 _HEADINGS: Final = ("source", "market", "price", "deviation", "age", "latency", "")
 #: Whether each column is numeric, and therefore right-aligned.
 _IS_NUMBER: Final = (False, False, True, True, True, True, False)
@@ -73,12 +73,14 @@ def format_tables(
         elif aggregate.price:
             count = len(aggregate.sources)
             lines.append(
-                f"{pair}  {_shorten(aggregate.price)}  from {count} source{'s' * (count > 1)}"
+                f"{pair}  {_format_units(aggregate.price)}  from {count} source{'s' * (count > 1)}"
             )
             if pair in bands:
                 low, high, confidence = bands[pair]
                 share = confidence / aggregate.price
-                lines[-1] += f"  band {_shorten(low)} to {_shorten(high)}, confidence {share:.2%}"
+                lines[-1] += (
+                    f"  band {_format_units(low)} to {_format_units(high)}, confidence {share:.2%}"
+                )
         elif _is_explained([one for one in responses if one.pair == pair]):
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
         else:
@@ -111,7 +113,7 @@ def _format_pool(source: str, pool: PoolDescription) -> list[str]:
         depth = describe_depth(samples.typical.depth)
         lines += [
             f"    liquidity  {samples.typical.liquidity}, {depth}",
-            f"    samples    {_format_number(samples.low)} to {_format_number(samples.high)},"
+            f"    samples    {shorten(samples.low)} to {shorten(samples.high)},"
             f" {samples.counted} of {SAMPLES} count",
         ]
     return lines
@@ -126,9 +128,9 @@ def _format_token(token: Token) -> str:
 def _encode_pool(source: str, pair: str, pool: PoolDescription) -> dict[str, object]:
     samples = pool.samples and {
         "liquidity": str(pool.samples.typical.liquidity),
-        "quoteTokens": _format_number(pool.samples.typical.depth),
-        "low": _format_number(pool.samples.low),
-        "high": _format_number(pool.samples.high),
+        "quoteTokens": shorten(pool.samples.typical.depth),
+        "low": shorten(pool.samples.low),
+        "high": shorten(pool.samples.high),
         "counted": pool.samples.counted,
     }
     return {
@@ -153,7 +155,7 @@ def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
     return (
         response.source,
         response.market,
-        _shorten(response.price) if response.price else "-",
+        _format_units(response.price) if response.price else "-",
         "-" if response.deviation_bp is None else f"{response.deviation_bp / 10_000:+.2%}",
         "-" if response.time_ms is None else f"{max(0, now_ms - response.time_ms) / 1000:.0f} s",
         f"{response.latency_ms} ms" if response.price else "-",
@@ -161,13 +163,9 @@ def _make_row(response: SourceAnswer, now_ms: int) -> tuple[str, ...]:
     )
 
 
-def _shorten(price: int) -> str:
+def _format_units(price: int) -> str:
     """Format a price with at most 10 significant digits."""
-    return _format_number(Decimal(format_price(price)))
-
-
-def _format_number(number: Decimal) -> str:
-    return f"{_DIGITS.normalize(number):f}"
+    return shorten(Decimal(format_price(price)))
 
 
 def _align(rows: Sequence[Sequence[str]]) -> list[str]:

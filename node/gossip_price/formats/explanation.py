@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from gossip_price.core.observations import compute_price
 from gossip_price.formats.evidence import Evidence, EvidenceQuote, EvidenceStep
 from gossip_price.formats.member_labels import Label, MemberLabels
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.notation import parse_price
 
 #: The sentence has at most this many clauses after the first. The tables have the rest.
@@ -17,11 +18,11 @@ _CLAUSES_MAX: Final = 5
 #: The sentence names a price that is this far from its median, and a rate this far from 1.
 _NOTABLE: Final = 0.01
 _OUTDATED: Final = "the network file of {who} had another epoch"
-_FAULTS: Final = {
-    "unlisted": "had no such market at {who}",
-    "illiquid": "had a thin or wide market at {who}",
-    "stale": "had a stale quote at {who}",
-    "out_of_range": "quoted outside the limits at {who}",
+_FAULTS: Final[dict[str, str]] = {
+    Reason.UNLISTED: "had no such market at {who}",
+    Reason.ILLIQUID: "had a thin or wide market at {who}",
+    Reason.STALE: "had a stale quote at {who}",
+    Reason.OUT_OF_RANGE: "quoted outside the limits at {who}",
 }
 
 
@@ -212,7 +213,7 @@ def _explain_member(view: Evidence, author: Label) -> Iterator[_Finding]:
     if not view.steps:
         return
     main, *inputs = _select_used(view.steps) or view.steps
-    live = [one for one in main.quotes if one.reason in (None, "outlier")]
+    live = [one for one in main.quotes if one.reason in (None, Reason.OUTLIER)]
     prices = [float(one.price) for one in live if one.price]
     if main.price:
         for one in inputs:
@@ -220,7 +221,7 @@ def _explain_member(view: Evidence, author: Label) -> Iterator[_Finding]:
                 yield _Finding(author, f"{{who}} converted at {one.pair} {float(one.price):.3g}")
     elif lacking := next((one for one in inputs if not one.price), None):
         yield _Finding(author, f"{{who}} had no {lacking.pair} {lacking.role}")
-    elif main.reason == "out_of_range":
+    elif main.reason == Reason.OUT_OF_RANGE:
         yield _Finding(author, "{who} had a price outside the pair's limits")
     elif any(one.reason for one in live) and prices[1:]:
         spread = _measure(min(prices), max(prices), median(prices))
@@ -249,13 +250,13 @@ def _explain_sources(view: Evidence, author: Label) -> Iterable[_Finding]:
 
 def _explain_quote(quote: EvidenceQuote, step: EvidenceStep) -> tuple[str, float]:
     reason = quote.reason
-    if quote.price and step.price and (quote.counted or reason == "outlier"):
+    if quote.price and step.price and (quote.counted or reason == Reason.OUTLIER):
         size, way = _find_distance(float(quote.price), float(step.price))
-        is_off = size >= _NOTABLE or reason == "outlier"
+        is_off = size >= _NOTABLE or reason == Reason.OUTLIER
         return f"quoted {{size}} {way} at {{who}}" if is_off else "", size
-    if reason is None or reason == "no_rate" or (reason == "unlisted" and step.price):
+    if reason is None or reason == Reason.NO_RATE or (reason == Reason.UNLISTED and step.price):
         return "", 0
-    if reason == "outlier":
+    if reason == Reason.OUTLIER:
         return "" if step.role == "price" else "disagreed at {who}", 0
     status = re.match("status ([0-9]{3})", quote.detail or "")
     failure = f"answered {{who}} with {status[1]}" if status else f"failed at {{who}} ({reason})"

@@ -6,6 +6,8 @@ from decimal import Decimal
 from enum import Enum
 from typing import Final, NamedTuple
 
+from gossip_price.markets.conversions import shorten
+
 #: By default, a price or conversion rate with several sources needs quotes from this many.
 AGREEING: Final = 2
 #: The smallest number of sources in which the others outvote a wrong quote.
@@ -53,9 +55,9 @@ class PriceBounds(NamedTuple):
     def find_violation(self, price: Decimal) -> str | None:
         """Return a message that names the limit that `price` violates, if any."""
         if self.min_price is not None and price < self.min_price:
-            return f"{price:f} is below minPrice {self.min_price:f}"
+            return f"{shorten(price)} is below minPrice {self.min_price:f}"
         if self.max_price is not None and price > self.max_price:
-            return f"{price:f} is above maxPrice {self.max_price:f}"
+            return f"{shorten(price)} is above maxPrice {self.max_price:f}"
         return None
 
 

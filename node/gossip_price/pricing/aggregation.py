@@ -19,7 +19,7 @@ from typing import Final, NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
+from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply, shorten
 from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, OUTVOTING, UNBOUNDED, PriceBounds
 from gossip_price.pricing.dead_markets import find_thin
 from gossip_price.pricing.quotes import (
@@ -32,6 +32,7 @@ from gossip_price.pricing.quotes import (
     is_unlisted,
     to_units,
 )
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 
 #: How far the lower of exactly two quotes of a conversion rate may be from the higher. If one is
@@ -83,7 +84,7 @@ def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteR
         return SourceError(result.reason, result.detail, quote=quote)
     if outcome is None or outcome.price is None:
         cause = f": {outcome.seen.detail}" if outcome else ""
-        return SourceError("no_rate", f"the conversion rate {rate} is unavailable{cause}")
+        return SourceError(Reason.NO_RATE, f"the conversion rate {rate} is unavailable{cause}")
     price = ARITHMETIC.multiply(result.price, outcome.price)
     try:
         check_range(price)
@@ -123,15 +124,15 @@ def aggregate(
         results = {**results, **comparison.outliers, **doubted}
     spread_bp = _measure_spread_bp(comparison.prices)
     if violation := bounds.find_violation(comparison.median):
-        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+        return _fail(pair, Reason.OUT_OF_RANGE, f"the median {violation}", results, spread_bp)
     if len(comparison.counted) < min_sources:
         return _explain(pair, comparison.counted, min_sources, results, spread_bp)
     if camps := _describe_camps(comparison.prices):
-        return _fail(pair, "outlier", camps, results, spread_bp)
+        return _fail(pair, Reason.OUTLIER, camps, results, spread_bp)
 
     price = _choose_price(comparison, is_weighted=is_weighted)
     if violation := bounds.find_violation(price):
-        return _fail(pair, "out_of_range", f"the median {violation}", results, spread_bp)
+        return _fail(pair, Reason.OUT_OF_RANGE, f"the median {violation}", results, spread_bp)
     seen = SourcePrice(pair, to_units(price), spread_bp, tuple(sorted(comparison.counted)))
     return Aggregate(price, seen, results, len(live))
 
@@ -152,7 +153,8 @@ def _describe_camps(ordered: Sequence[Decimal]) -> str | None:
     low = ordered[(len(ordered) - 1) // 2]
     high = ordered[len(ordered) // 2]
     if high > ARITHMETIC.multiply(low, MIDDLE_RATIO_MAX):
-        return f"the middle quotes {low:f} and {high:f} differ by more than a factor of two"
+        both = f"{shorten(low)} and {shorten(high)}"
+        return f"the middle quotes {both} differ by more than a factor of two"
     return None
 
 
@@ -191,7 +193,7 @@ def derive(
         prices[part] = price
     price = multiply(factors, prices)
     if violation := bounds.find_violation(price):
-        return _fail(pair, "out_of_range", violation, {})
+        return _fail(pair, Reason.OUT_OF_RANGE, violation, {})
     names = min((parts[part].seen.sources for part in prices), key=len)
     try:
         return Aggregate(price, SourcePrice(pair, to_units(price), sources=names), {})
@@ -207,14 +209,16 @@ def list_outliers(outcome: Aggregate, bounds: PriceBounds) -> list[str]:
     doubted = {
         name: one.quote
         for name, one in errors.items()
-        if one.quote and (one.quote.wide or one.reason == "out_of_range") and get_live_quote(one)
+        if one.quote
+        and (one.quote.wide or one.reason is Reason.OUT_OF_RANGE)
+        and get_live_quote(one)
     }
     far: Collection[str] = ()
     if doubted and outcome.price:
         ordered = sorted([outcome.price, *(one.price for one in doubted.values())])
         limit_bp = bounds.outlier_limit or OUTLIER_LIMIT_BP
         far = _find_outliers(doubted, ordered, outcome.price, limit_bp)
-    return [name for name, one in errors.items() if one.reason == "outlier" or name in far]
+    return [name for name, one in errors.items() if one.reason is Reason.OUTLIER or name in far]
 
 
 def compute_median(ordered: Sequence[Decimal]) -> Decimal:
@@ -264,8 +268,9 @@ def _find_rates_apart(quotes: Mapping[str, Quote]) -> dict[str, SourceError]:
     low, high = _sort_prices(quotes)
     if high - low <= high * RATE_DISTANCE_MAX:
         return {}
-    detail = f"the only two quotes, {low:f} and {high:f}, are over {RATE_DISTANCE_MAX:.0%} apart"
-    return {name: SourceError("outlier", detail, quote=one) for name, one in quotes.items()}
+    both = f"{shorten(low)} and {shorten(high)}"
+    detail = f"the only two quotes, {both}, are over {RATE_DISTANCE_MAX:.0%} apart"
+    return {name: SourceError(Reason.OUTLIER, detail, quote=one) for name, one in quotes.items()}
 
 
 def _find_doubted(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, SourceError]:
@@ -273,9 +278,9 @@ def _find_doubted(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str,
     doubted = {}
     for name, one in quotes.items():
         if one.wide:
-            doubted[name] = SourceError("illiquid", one.wide, quote=one)
+            doubted[name] = SourceError(Reason.ILLIQUID, one.wide, quote=one)
         elif bounds is not UNBOUNDED and (violation := bounds.find_violation(one.price)):
-            doubted[name] = SourceError("out_of_range", violation, quote=one)
+            doubted[name] = SourceError(Reason.OUT_OF_RANGE, violation, quote=one)
     return doubted
 
 
@@ -288,7 +293,9 @@ def _find_outliers(
         return {}
     return {
         name: SourceError(
-            "outlier", f"{one.price:f} is too far from the median {median:f}", quote=one
+            Reason.OUTLIER,
+            f"{shorten(one.price)} is too far from the median {shorten(median)}",
+            quote=one,
         )
         for name, one in quotes.items()
         if ARITHMETIC.abs(ARITHMETIC.subtract(one.price, median)) > allowed
@@ -305,7 +312,7 @@ def _explain(
         if isinstance(one, SourceError) and name not in counted
     }
     reasons = {error.reason for error in failures.values()}
-    reason = reasons.pop() if len(reasons) == 1 else "too_few_sources"
+    reason = reasons.pop() if len(reasons) == 1 else Reason.TOO_FEW_SOURCES
     # A status shortens a long explanation, so the real failures come first.
     names = sorted(failures, key=lambda name: (is_unlisted(failures[name]), name))
     details = "; ".join(f"{name}: {failures[name]}" for name in names)

@@ -9,11 +9,12 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.conversions import ARITHMETIC, shorten
 from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.parsing.durations import format_duration
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_live_quote
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import Now
 
 #: In a live market, a trade or an order changes the price or the book, or raises the volume,
@@ -38,25 +39,25 @@ def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> Qu
     """Return the quote, marked if its book is wide. Raises `SourceError` for a dead market."""
     if quote.volume == 0:
         detail = "the 24-hour volume is zero, so the price is at least a day old"
-        raise SourceError("stale", detail, quote=quote)
+        raise SourceError(Reason.STALE, detail, quote=quote)
     if is_unchanged and abs(quote.price - 1) > _PEG_TOLERANCE:
-        raise SourceError("stale", "the price has not changed in 24 hours", quote=quote)
+        raise SourceError(Reason.STALE, "the price has not changed in 24 hours", quote=quote)
     if quote.book is None:
         return quote
     bid, ask = quote.book
     if not bid:
-        raise SourceError("illiquid", "the order book has an empty side", quote=quote)
+        raise SourceError(Reason.ILLIQUID, "the order book has an empty side", quote=quote)
     middle = (ask + bid) / 2
     limit_bp = bounds.max_spread or SPREAD_MAX_BP
     excess = ask - bid - middle * limit_bp / 10_000
     if excess <= 0 or excess <= _find_tick(bid, ask):
         return quote
     detail = (
-        f"bid and ask ({bid:f}, {ask:f}) are {(ask - bid) / middle:.1%} apart; the limit is"
-        f" {limit_bp / 100:g}% plus one tick"
+        f"bid and ask ({shorten(bid)}, {shorten(ask)}) are {(ask - bid) / middle:.1%} apart; the"
+        f" limit is {limit_bp / 100:g}% plus one tick"
     )
     if bounds.max_spread or ask > bid * _BOOK_RATIO_MAX:
-        raise SourceError("illiquid", detail, quote=quote)
+        raise SourceError(Reason.ILLIQUID, detail, quote=quote)
     # In a panic, the markets that still trade have wide books and the halted ones have tight books.
     return replace(quote, wide=f"{detail}, so it counts only among three or more markets")
 
@@ -152,14 +153,14 @@ class Freshness:
         """Raise `SourceError` if a quote is stale or dated in the future."""
         if cached_ms > self.max_age_ms:
             detail = f"the response is {cached_ms // 1_000} s old by its Date or Age header"
-            raise SourceError("stale", detail, quote=quote)
+            raise SourceError(Reason.STALE, detail, quote=quote)
         age_ms = cached_ms if quote.time_ms is None else now.wall_ms - quote.time_ms
         if age_ms > self.max_age_ms:
             detail = f"the price's timestamp is {age_ms // 1_000} s old"
-            raise SourceError("stale", detail, quote=quote)
+            raise SourceError(Reason.STALE, detail, quote=quote)
         if age_ms < -self._ahead_max_ms:
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
-            raise SourceError("ahead", detail)
+            raise SourceError(Reason.AHEAD, detail)
         if quote.book is not None or quote.volume is not None:
             age_ms = self._tickers.measure_age_ms(pair, quote, now.mono_ms)
             if age_ms > self._frozen_ms:
@@ -167,7 +168,7 @@ class Freshness:
                     f"the price and book have not changed for {age_ms // 60_000} minutes, and the"
                     " volume has not risen"
                 )
-                raise SourceError("stale", detail, quote=quote)
+                raise SourceError(Reason.STALE, detail, quote=quote)
 
     def find_frozen(
         self,
@@ -185,7 +186,7 @@ class Freshness:
         if self._is_custom:
             detail += "; if that is normal, raise staleAfter, or set `staleAfter: never` for a peg"
         return {
-            pair: SourceError("stale", detail, quote=quote)
+            pair: SourceError(Reason.STALE, detail, quote=quote)
             for pair, result in results.items()
             if (quote := get_live_quote(result))
         }
@@ -221,7 +222,9 @@ def find_thin(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str, Sou
     least = bounds.min_volume
     return {
         name: SourceError(
-            "illiquid", f"the daily volume {one.volume:f} is below minVolume {least:f}", quote=one
+            Reason.ILLIQUID,
+            f"the daily volume {one.volume:f} is below minVolume {least:f}",
+            quote=one,
         )
         for name, one in quotes.items()
         if least and is_thin(one, bounds)

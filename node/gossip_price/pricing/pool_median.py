@@ -14,6 +14,7 @@ from statistics import median_low
 from typing import Final, NamedTuple
 
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 SAMPLES: Final = 9
 #: How many samples must meet `minLiquidity`.
@@ -70,14 +71,14 @@ def compute_pool_price(states: Sequence[PoolState], floor: int) -> Decimal:
     """
     typical = find_median_liquidity(states)
     if floor <= 1:
-        raise SourceError("settings", _suggest_floor(typical))
+        raise SourceError(Reason.SETTINGS, _suggest_floor(typical))
     prices = [state.price for state in states if state.liquidity >= floor]
     if len(prices) < LIQUID_SAMPLES_MIN:
         detail = (
             f"{len(prices)} of {SAMPLES} samples meet the minLiquidity of {floor}, but"
             f" {LIQUID_SAMPLES_MIN} must; their median is {typical.liquidity}"
         )
-        raise SourceError("illiquid", detail)
+        raise SourceError(Reason.ILLIQUID, detail)
     return median_low(prices)
 
 

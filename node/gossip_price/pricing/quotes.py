@@ -9,6 +9,7 @@ from typing import Final
 from msgspec import Struct
 
 from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import PRICE_DECIMALS, PRICE_MAX
 
 #: With 13 digits, an inverted rate has a relative error below 10^-12. More digits would only expose
@@ -24,14 +25,14 @@ _ONE: Final = Decimal(1)
 class SourceError(Exception):
     """A source did not provide a usable price.
 
-    `reason` is a metric label and `detail` is a readable explanation. `retry_after_s` is the
-    source's Retry-After delay. `quote` is the rejected quote, if the source sent one. `status` is
-    the HTTP status of a refused request, and otherwise 0.
+    `detail` is a readable explanation. `retry_after_s` is the source's Retry-After delay. `quote`
+    is the rejected quote, if the source sent one. `status` is the HTTP status of a refused request,
+    and otherwise 0.
     """
 
     def __init__(
         self,
-        reason: str,
+        reason: Reason,
         detail: str,
         *,
         retry_after_s: int = 0,
@@ -81,23 +82,23 @@ def get_live_quote(result: QuoteResult) -> Quote | None:
     """Return the quote of a market that is trading, even if its price or spread was rejected."""
     if isinstance(result, Quote):
         return result
-    is_live = result.reason in ("outlier", "out_of_range", "illiquid")
+    is_live = result.reason in (Reason.OUTLIER, Reason.OUT_OF_RANGE, Reason.ILLIQUID)
     return result.quote if is_live and result.quote and all(result.quote.book or ()) else None
 
 
 def is_unlisted(result: QuoteResult | None) -> bool:
     """Return whether a result says that the source does not list the pair."""
-    return isinstance(result, SourceError) and result.reason == "unlisted"
+    return isinstance(result, SourceError) and result.reason is Reason.UNLISTED
 
 
 def is_dead_market(result: QuoteResult | None) -> bool:
     """Return whether a source has responded with a market that is too inactive for a price."""
-    return isinstance(result, SourceError) and result.reason in ("stale", "illiquid")
+    return isinstance(result, SourceError) and result.reason in (Reason.STALE, Reason.ILLIQUID)
 
 
 def is_skipped(result: QuoteResult | None) -> bool:
     """Return whether this node has held back a request to stay within the source's rate limit."""
-    return isinstance(result, SourceError) and result.reason == "rate_limit"
+    return isinstance(result, SourceError) and result.reason is Reason.RATE_LIMIT
 
 
 def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
@@ -120,8 +121,8 @@ def to_units(price: Decimal) -> int:
     units = round(ARITHMETIC.multiply(price, _UNITS))
     if not 1 <= units <= PRICE_MAX:
         raise SourceError(
-            "out_of_range",
-            f"{price} is outside the range 10^-18 to {PRICE_MAX // 10**PRICE_DECIMALS}",
+            Reason.OUT_OF_RANGE,
+            f"{price:.10g} is outside the range 10^-18 to {PRICE_MAX // 10**PRICE_DECIMALS}",
         )
     return units
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection, Sequence
 from gossip_price.core.heartbeats import compute_quiet_interval_ms
 from gossip_price.core.limits import HEARTBEAT_MISSED
 from gossip_price.network.epochs import EpochChain
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import Now, SourcePrice
 
 
@@ -18,7 +19,7 @@ class NoSources:
     ) -> tuple[SourcePrice, ...]:
         """Return a failure for each pair, without waiting."""
         del deadline_s, last_s, max_deviation_bp
-        return tuple(SourcePrice(pair, 0, reason="no_source") for pair in pairs)
+        return tuple(SourcePrice(pair, 0, reason=Reason.NO_SOURCE) for pair in pairs)
 
 
 class Reception:

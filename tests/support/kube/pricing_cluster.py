@@ -17,6 +17,7 @@ from gossip_price.markets.price_bounds import find_bounds_problems
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.spec.node_settings import PRICING
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.workloads import get_number
@@ -56,7 +57,7 @@ def _quote(source, pair):
     if reading.path == ("volume",):
         return Quote(Decimal(VOLUME), 0)
     if price is None or reading.path != ("price",):
-        return SourceError("request", "no such market or path")
+        return SourceError(Reason.REQUEST, "no such market or path")
     return Quote(Decimal(price) * (reading.scale or 1), 0)
 
 

@@ -19,6 +19,7 @@ from gossip_price.parsing.redaction import redact_url, show_url
 from gossip_price.parsing.signer_uri import SignerUri
 from gossip_price.ports import SignerError
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.system.authorities import load_authorities
 from gossip_price.system.user_files import UserFileError
 
@@ -98,11 +99,11 @@ class Web3Signer(CheckedSigner):
         detail = redact_url(error.detail.removesuffix(SOURCE_CA_FIX), self._uri.target)
         if error.status in _FIXES:
             return SignerSetupError(f"{detail}; {_FIXES[error.status]}")
-        if error.reason == "redirect":
+        if error.reason is Reason.REDIRECT:
             return SignerSetupError(f"{detail}; use the final URL")
         if _is_untrusted(error):
             return SignerSetupError(f"{detail}; check the URL's host name and ca-file")
-        if error.reason not in ("connection", "protocol"):
+        if error.reason not in (Reason.CONNECTION, Reason.PROTOCOL):
             return SignerError(f"{detail}; see its log")
         fix = "check the URL and that it is running"
         if self._uri.target.startswith("https"):

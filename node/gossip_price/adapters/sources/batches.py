@@ -17,6 +17,7 @@ from gossip_price.adapters.sources.sender import RequestSender, is_missing
 from gossip_price.adapters.sources.unlisted import BACKOFF, UNLISTED_MS, Unlisted, is_refusal
 from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import QuoteResult, SourceError, get_quote
+from gossip_price.pricing.reasons import Reason
 
 #: The number of samples. It is REQUESTS_MAX while nothing is known about the source's pairs.
 SAMPLES: Final = 3
@@ -168,7 +169,7 @@ class Batches:
             self._parts += halves
             return halves
         (pair,) = batch
-        unlisted = {pair: SourceError("unlisted", f"the source rejects it ({results[pair]})")}
+        unlisted = {pair: SourceError(Reason.UNLISTED, f"the source rejects it ({results[pair]})")}
         self.rejected.add(pair)
         self._unlisted.update(unlisted, self._clock.now().mono_ms)
         context.record(unlisted)
@@ -240,4 +241,4 @@ def _is_error_body(results: _Results) -> bool:
 
 
 def _is_throttled(results: _Results) -> bool:
-    return any(error.reason == "http_429" for error in _list_errors(results))
+    return any(error.reason is Reason.HTTP_429 for error in _list_errors(results))

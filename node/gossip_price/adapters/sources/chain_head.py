@@ -9,6 +9,7 @@ from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError
 from gossip_price.markets.chain_markets import Chain
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
@@ -31,7 +32,7 @@ def check_chain_id(chain: Chain, response: ParsedResponse) -> None:
     """Raise `SourceError` unless the response to `eth_chainId` names this chain."""
     if (chain_id := _read_quantity(response, "result")) != chain.id:
         detail = f"the endpoint serves chain {chain_id}, not {chain.id}; correct the url"
-        raise SourceError("wrong_chain", detail)
+        raise SourceError(Reason.WRONG_CHAIN, detail)
 
 
 def check_age(chain: Chain, head: Header, now_s: int) -> None:
@@ -39,15 +40,17 @@ def check_age(chain: Chain, head: Header, now_s: int) -> None:
     age_s = now_s - head.time_s
     limit_s = chain.max_block_age
     if age_s > limit_s:
-        raise SourceError("stale", f"the latest block is {age_s} s old; maxBlockAge is {limit_s} s")
+        raise SourceError(
+            Reason.STALE, f"the latest block is {age_s} s old; maxBlockAge is {limit_s} s"
+        )
     if age_s < -limit_s:
-        raise SourceError("ahead", f"the latest block is dated {-age_s} s in the future")
+        raise SourceError(Reason.AHEAD, f"the latest block is dated {-age_s} s in the future")
 
 
 def _read_quantity(response: ParsedResponse, *path: str) -> int:
     text = response.find_text(path)
     if not _QUANTITY.fullmatch(text):
         raise EndpointError(
-            "rpc", f"{'.'.join(path)} is not a hex number; check that url is JSON-RPC"
+            Reason.RPC, f"{'.'.join(path)} is not a hex number; check that url is JSON-RPC"
         )
     return int(text, 16)

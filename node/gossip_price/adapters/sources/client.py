@@ -35,6 +35,7 @@ from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import STREAM, Freshness
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 
 
 class SourceClient:
@@ -186,7 +187,7 @@ class SourceClient:
         expired = self._stream.find_quiet().keys() - self._stream.get_quotes().keys()
         for pair in expired:
             result = self._results.get(pair)
-            if isinstance(result, SourceError) and result.reason == "rate_limit":
+            if isinstance(result, SourceError) and result.reason is Reason.RATE_LIMIT:
                 return False
         listed = set(self._pairs).difference(self._unlisted.errors)
         return len(listed) <= compute_pairs_max(self.source, self._pairs)

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from gossip_price.crypto import keccak256
 from gossip_price.markets.sources import Source
 from gossip_price.pricing.quotes import Quote, SourceError, adjust, to_units
+from gossip_price.pricing.reasons import Reason
 
 _WORDS: Final = re.compile(r"0x([0-9a-fA-F]{64}){1,64}")
 _DECIMALS_MAX: Final = 36
@@ -40,7 +41,7 @@ def read_words(call: Call, outputs: Outputs) -> list[int]:
         raise type(output)(output.reason, f"{call.function}: {output.detail}")
     if not _WORDS.fullmatch(output) or (call.words and len(output) != 2 + 64 * call.words):
         detail = f"{call.function} at {call.address} returned no valid result; check the address"
-        raise SourceError("rpc", detail)
+        raise SourceError(Reason.RPC, detail)
     return [int(output[at : at + 64], 16) for at in range(2, len(output), 64)]
 
 
@@ -54,7 +55,7 @@ def check_tokens(pool: str, base: str, quote: str, outputs: Outputs) -> bool:
     tokens = [read_words(call, outputs)[0] for call in list_token_calls(pool)]
     if sorted(tokens) != sorted(int(token, 16) for token in (base, quote)):
         found = " and ".join(f"0x{token:040x}" for token in tokens)
-        raise SourceError("wrong_pair", f"the pool trades {found}; correct base and quote")
+        raise SourceError(Reason.WRONG_PAIR, f"the pool trades {found}; correct base and quote")
     return tokens[0] == int(base, 16)
 
 
@@ -67,7 +68,7 @@ def read_decimals(token: str, outputs: Outputs) -> int:
     """Return a token's number of decimal places."""
     (decimals,) = read_words(make_decimals_call(token), outputs)
     if decimals > _DECIMALS_MAX:
-        raise SourceError("out_of_range", f"a token has more than {_DECIMALS_MAX} decimals")
+        raise SourceError(Reason.OUT_OF_RANGE, f"a token has more than {_DECIMALS_MAX} decimals")
     return decimals
 
 

@@ -17,6 +17,7 @@ from gossip_price.markets.source_syntax import KEY, REFUSED, Credential
 from gossip_price.markets.sources import Source
 from gossip_price.parsing.redaction import redact_url
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.system.user_files import UserFileError, read_secret, require_regular
 
 #: These contain no key, and their words, such as `symbol`, are common in useful error messages.
@@ -64,21 +65,21 @@ def read_credentials(source: Source) -> Credentials:
 def _read(credential: Credential) -> str:
     place, name = credential
     if place == REFUSED:
-        raise SourceError("credential", name)
+        raise SourceError(Reason.CREDENTIAL, name)
     if place == "env":
         where = f"environment variable {name}"
         if name not in os.environ:
             detail = f"{where} is not set; set it, or use `secret` instead of `env` on Kubernetes"
-            raise SourceError("credential", detail)
+            raise SourceError(Reason.CREDENTIAL, detail)
         value = os.environ[name].strip()
     else:
         where = f"file {name}"
         try:
             value = read_secret(name, check=require_regular)
         except UserFileError as error:
-            raise SourceError("credential", f"{where}: {error.reason}") from None
+            raise SourceError(Reason.CREDENTIAL, f"{where}: {error.reason}") from None
     if not value:
-        raise SourceError("credential", f"{where} is empty")
+        raise SourceError(Reason.CREDENTIAL, f"{where} is empty")
     if not value.isascii() or not value.isprintable():
-        raise SourceError("credential", f"{where} must contain one line of printable ASCII")
+        raise SourceError(Reason.CREDENTIAL, f"{where} must contain one line of printable ASCII")
     return value

@@ -16,6 +16,7 @@ from gossip_price.markets.coverage import list_requested_pairs
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 
 #: A price is far from the rest if it differs from their median by more than this fraction.
@@ -65,13 +66,15 @@ def compare(
     prices = {
         one.source: one.price
         for one in relevant
-        if one.price and one.reason in ("", "outlier", "out_of_range")
+        if one.price and one.reason in (None, Reason.OUTLIER, Reason.OUT_OF_RANGE)
     }
     far = tuple(name for name in prices if _is_far(name, prices))
     failed = [
         one.source
         for one in relevant
-        if one.source in configured and one.source not in prices and one.reason != "unlisted"
+        if one.source in configured
+        and one.source not in prices
+        and one.reason is not Reason.UNLISTED
     ]
     supplied = len(prices.keys() & set(configured))
     problem = ""

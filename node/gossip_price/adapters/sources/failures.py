@@ -19,6 +19,7 @@ from gossip_price.parsing.redaction import CUT
 from gossip_price.ports import Clock
 from gossip_price.pricing.aggregation import Aggregate
 from gossip_price.pricing.quotes import QuoteResult, QuoteResults, SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: Log rate limit for a flapping source: the number of failures that may be logged in a burst.
 LOG_BURST: Final = 5
@@ -28,9 +29,9 @@ LOG_INTERVAL_MS: Final = 600_000
 #: status codes are kept, because 401 and 451 need different fixes.
 _NUMBERS: Final = re.compile(r"(?<!status )\b[\w.]*\d[\w.]*")
 #: The reasons that concern the value of a live quote.
-_LIVE: Final = ("outlier", "out_of_range")
+_LIVE: Final = (Reason.OUTLIER, Reason.OUT_OF_RANGE)
 #: The reasons that usually last until the settings change, the most certain first.
-_CORRECTABLE: Final = ("settings", "wrong_pair", "stale")
+_CORRECTABLE: Final = (Reason.SETTINGS, Reason.WRONG_PAIR, Reason.STALE)
 
 log = logging.getLogger(__name__)
 #: Commands that do not configure logging print the results themselves. This handler stops Python
@@ -147,13 +148,13 @@ class Failures:
 
 
 def _lacks_market(result: QuoteResult) -> bool:
-    return isinstance(result, SourceError) and result.reason in ("unlisted", "illiquid")
+    return isinstance(result, SourceError) and result.reason in (Reason.UNLISTED, Reason.ILLIQUID)
 
 
 def _log_failing(
     name: str, state: _FailureState, failing: Mapping[str, SourceError], mono_ms: int
 ) -> None:
-    changed: dict[str, list[str]] = {}
+    changed: dict[Reason, list[str]] = {}
     for pair, error in failing.items():
         if state.logged.get(pair, (0, ""))[1] != _get_fingerprint(error):
             changed.setdefault(error.reason, []).append(pair)
@@ -175,7 +176,7 @@ def _log_failing(
             fields["repeated"] = state.suppressed
             state.suppressed = 0
         # It is normal for an exchange not to list a pair.
-        level = logging.INFO if reason == "unlisted" else logging.WARNING
+        level = logging.INFO if reason is Reason.UNLISTED else logging.WARNING
         log.log(level, "source_failing", extra=fields)
         for pair in pairs:
             since_ms = state.logged.get(pair, (mono_ms, ""))[0]

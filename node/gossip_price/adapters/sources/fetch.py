@@ -36,6 +36,7 @@ from gossip_price.adapters.http_client import (
 )
 from gossip_price.adapters.sources.response import show
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: Every round requests the same URLs.
 _parse_url: Final = lru_cache(maxsize=64)(httpx.URL)
@@ -87,15 +88,15 @@ async def fetch(
                 # not JSON fails to parse later.
                 return Fetched(await _read_body(response), _read_age_s(response))
     except TimeoutError:
-        raise SourceError("timeout", f"no complete response within {timeout_s:g} s") from None
+        raise SourceError(Reason.TIMEOUT, f"no complete response within {timeout_s:g} s") from None
     except httpx.TransportError as error:
-        reason = "protocol" if isinstance(error, httpx.ProtocolError) else "connection"
+        reason = Reason.PROTOCOL if isinstance(error, httpx.ProtocolError) else Reason.CONNECTION
         raise SourceError(reason, _explain(error)) from error
     except OSError as error:
         # httpx wraps TLS errors during the handshake, but not those that occur later.
-        raise SourceError("connection", f"{type(error).__name__}: {error}") from error
+        raise SourceError(Reason.CONNECTION, f"{type(error).__name__}: {error}") from error
     except (httpx.HTTPError, httpx.InvalidURL, UnicodeError) as error:
-        raise SourceError("request", type(error).__name__) from error
+        raise SourceError(Reason.REQUEST, type(error).__name__) from error
 
 
 def _explain(error: httpx.TransportError) -> str:
@@ -109,13 +110,20 @@ def explain_status(status: int, body: bytes, retry_after: str) -> SourceError:
     """Return the error for an HTTP status, with a body excerpt and the Retry-After delay."""
     if 300 <= status < 400:
         return SourceError(
-            "redirect", f"status {status}, redirects are not followed", status=status
+            Reason.REDIRECT, f"status {status}, redirects are not followed", status=status
         )
-    # Group statuses by class to keep metric cardinality low. The detail has the exact code.
-    reason = "http_429" if status in (418, 429) else f"http_{status // 100}xx"
     detail = f"status {status}" + (f": {show(body)}" if body else "")
     retry_after_s = parse_retry_after_s(status, retry_after)
-    return SourceError(reason, detail, retry_after_s=retry_after_s, status=status)
+    return SourceError(_classify_status(status), detail, retry_after_s=retry_after_s, status=status)
+
+
+def _classify_status(status: int) -> Reason:
+    """Group statuses by class to keep metric cardinality low."""
+    if status in (418, 429):
+        return Reason.HTTP_429
+    if status < 300:
+        return Reason.HTTP_2XX
+    return Reason.HTTP_4XX if status < 500 else Reason.HTTP_5XX
 
 
 def _read_age_s(response: httpx.Response) -> int:
@@ -133,5 +141,5 @@ async def _read_body(response: httpx.Response) -> bytes:
     try:
         return await read_body(response, BODY_BYTES_MAX)
     except BodyError as error:
-        reason = "too_large" if isinstance(error, BodyTooLargeError) else "encoding"
+        reason = Reason.TOO_LARGE if isinstance(error, BodyTooLargeError) else Reason.ENCODING
         raise SourceError(reason, str(error)) from None

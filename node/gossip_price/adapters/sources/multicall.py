@@ -16,6 +16,7 @@ from gossip_price.adapters.sources.rpc_endpoint import RevertError
 from gossip_price.crypto import keccak256
 from gossip_price.markets.chain_markets import ChainMarket
 from gossip_price.pricing.quotes import QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 
 ADDRESS: Final = "0xcA11bde05977b3631167028862bE2a173976CA11"
 #: The key that deploys to this address has leaked, and another contract there could set every
@@ -31,7 +32,9 @@ _WORD: Final = 32
 #: Where batches do not work, they are tried again after at most this many queries.
 RETRY_QUERIES_MAX: Final = 64
 #: The reasons for which a market that has answered properly gives no price.
-_MARKET_STATES: Final = frozenset({"stale", "ahead", "illiquid", "wrong_pair", "settings"})
+_MARKET_STATES: Final = frozenset(
+    {Reason.STALE, Reason.AHEAD, Reason.ILLIQUID, Reason.WRONG_PAIR, Reason.SETTINGS}
+)
 
 
 class Batching:
@@ -110,7 +113,7 @@ def encode_batch(calls: Sequence[Call]) -> bytes:
 def decode_batch(calls: Sequence[Call], output: str) -> Outputs:
     """Split the output of `aggregate3`. Raises `SourceError` unless it has an entry per call."""
     data = _parse_hex(output)
-    invalid = SourceError("rpc", "Multicall3 returned no valid result")
+    invalid = SourceError(Reason.RPC, "Multicall3 returned no valid result")
 
     def read_word(position: int) -> int:
         if position + _WORD > len(data):
@@ -134,7 +137,7 @@ def decode_batch(calls: Sequence[Call], output: str) -> Outputs:
         if read_word(entry) == 1:
             outputs[call] = f"0x{data[start:end].hex()}"
         else:
-            outputs[call] = RevertError("rpc", "the call failed in a Multicall3 batch")
+            outputs[call] = RevertError(Reason.RPC, "the call failed in a Multicall3 batch")
     return outputs
 
 

@@ -8,13 +8,14 @@ from typing import Final
 from gossip_price.adapters.sources.schedule import Observation
 from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_quote, is_unlisted
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import Now
 
 #: The longest delay before a failed poll is repeated.
 REPEAT_MS_MAX: Final = 3_600_000
 #: A poll that missed its deadline is repeated once this soon, while its connection is still open.
 LATE_REPEAT_MS_MAX: Final = 10_000
-_UNANSWERED: Final = SourceError("timeout", "no response to the last poll")
+_UNANSWERED: Final = SourceError(Reason.TIMEOUT, "no response to the last poll")
 
 Query = Callable[[Sequence[str], dict[str, QuoteResult], Observation], Coroutine[None, None, None]]
 """Queries a source for pairs, and adds each result to the dictionary as it arrives."""

@@ -28,6 +28,7 @@ from gossip_price.pricing.quotes import (
     check_range,
     invert_rate,
 )
+from gossip_price.pricing.reasons import Reason
 
 _NUMBER = re.compile(r"[-+]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][-+]?[0-9]{1,9})?")
 #: The usual form of a price. Unless it is zero, it passes every check of `_read_price`.
@@ -108,7 +109,7 @@ class ParsedResponse:
             )
         except (ValueError, RecursionError) as error:
             detail = f"{type(error).__name__} in {show(body)}"
-            raise SourceError("invalid_json", detail) from None
+            raise SourceError(Reason.INVALID_JSON, detail) from None
         #: Whether a failed lookup searched a container large enough to be a market list.
         self.lists_many = False
         #: Cached results of `_search` by (container id, path element).
@@ -146,7 +147,7 @@ class ParsedResponse:
                 if reading.scale:
                     volume /= reading.scale
             except SourceError as error:
-                volume = Decimal(0) if error.reason == "zero" else None
+                volume = Decimal(0) if error.reason is Reason.ZERO else None
         if book is None:
             quote = Quote(price, time_ms, volume)
         else:
@@ -225,7 +226,7 @@ class ParsedResponse:
             found = self._follow(path)
             if found != expected:
                 detail = f"{_name(path)} is {show(found)}, not {expected}"
-                raise SourceError("wrong_pair", detail)
+                raise SourceError(Reason.WRONG_PAIR, detail)
 
     def _read_book(self, reading: Reading) -> tuple[Decimal, Decimal] | None:
         """Return the best orders in ascending order, or None if the response has neither field.
@@ -281,13 +282,13 @@ class ParsedResponse:
                 value, most = self._found.get((id(value), element)) or self._search(value, element)
                 if value is _MISSING:
                     self.lists_many |= most >= _MANY
-                    reason = "unlisted" if most and element in own else "missing_path"
+                    reason = Reason.UNLISTED if most and element in own else Reason.MISSING_PATH
                     hint = self._suggest_split(path, own)
                     raise SourceError(reason, f"no {_name(path[:depth])}{hint}")
             if type(value) is _Matches:
                 if is_price and self._have_different_prices(value, path[depth:]):
                     raise SourceError(
-                        "wrong_pair",
+                        Reason.WRONG_PAIR,
                         f"{len(value.entries)} entries with different prices match"
                         f" {_name(path[:depth])}; select by a unique key, such as an ID or address",
                     )
@@ -384,20 +385,20 @@ def _read_price(value: object) -> Decimal:
     if isinstance(value, str) and _PLAIN.fullmatch(value) and (price := Decimal(value)):
         return price
     if not isinstance(value, str):
-        raise SourceError("not_a_number", f"expected a price, found a {type(value).__name__}")
+        raise SourceError(Reason.NOT_A_NUMBER, f"expected a price, found a {type(value).__name__}")
     if _NOT_FINITE.fullmatch(value):
-        raise SourceError("not_finite", show(value))
+        raise SourceError(Reason.NOT_FINITE, show(value))
     if len(value) > _NUMBER_LENGTH_MAX:
-        raise SourceError("too_long", f"{len(value)} characters: {show(value)}")
+        raise SourceError(Reason.TOO_LONG, f"{len(value)} characters: {show(value)}")
     if not _NUMBER.fullmatch(value):
-        raise SourceError("not_a_number", show(value))
+        raise SourceError(Reason.NOT_A_NUMBER, show(value))
     price = Decimal(value)
     if not price:
-        raise SourceError("zero", show(value))
+        raise SourceError(Reason.ZERO, show(value))
     if price < 0:
-        raise SourceError("negative", show(value))
+        raise SourceError(Reason.NEGATIVE, show(value))
     if abs(price.adjusted()) > _EXPONENT_MAX:
-        raise SourceError("out_of_range", show(value))
+        raise SourceError(Reason.OUT_OF_RANGE, show(value))
     return price
 
 
@@ -406,15 +407,15 @@ def _read_time(value: object, unit: str) -> int:
     if time_ms is not None and time_ms in PLAUSIBLE_MS:
         return time_ms
     if actual := find_unit(value):
-        reason = "bad_time"
+        reason = Reason.BAD_TIME
         if time_ms is not None:
-            reason = "stale" if time_ms < PLAUSIBLE_MS.start else "ahead"
+            reason = Reason.STALE if time_ms < PLAUSIBLE_MS.start else Reason.AHEAD
         detail = f"the timestamp is in {actual}, not in {unit}; set `timeUnit: {actual}`"
         raise SourceError(reason, detail)
     if time_ms is None:
-        raise SourceError("bad_time", f"{show(value)} is not a valid timestamp in {unit}")
+        raise SourceError(Reason.BAD_TIME, f"{show(value)} is not a valid timestamp in {unit}")
     if time_ms > _TIME_MS_MAX:
-        raise SourceError("ahead", "the timestamp is far in the future; check timeUnit")
+        raise SourceError(Reason.AHEAD, "the timestamp is far in the future; check timeUnit")
     return time_ms
 
 

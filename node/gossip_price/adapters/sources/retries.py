@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Collection
 from typing import Final
 
 from gossip_price.ports import Clock
+from gossip_price.pricing.reasons import Reason
 
 #: Delay before the first retry. It doubles for each retry and is jittered by ±50%.
 RETRY_S: Final = 0.25
@@ -14,7 +15,15 @@ RETRY_S: Final = 0.25
 RETRY_S_MAX: Final = 2
 #: Failure reasons that are worth a retry. A complete response with an invalid price is not.
 TRANSIENT: Final = frozenset(
-    {"timeout", "connection", "protocol", "http_429", "throttled", "http_5xx", "invalid_json"}
+    {
+        Reason.TIMEOUT,
+        Reason.CONNECTION,
+        Reason.PROTOCOL,
+        Reason.HTTP_429,
+        Reason.THROTTLED,
+        Reason.HTTP_5XX,
+        Reason.INVALID_JSON,
+    }
 )
 
 

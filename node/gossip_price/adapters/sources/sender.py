@@ -27,6 +27,7 @@ from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import Freshness
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: An error body with status 200 may also be a wrong path, which must not use up the rate limit in
 #: short rounds. It is not retried if the previous observation ended with one this recently.
@@ -159,7 +160,7 @@ class RequestSender:
                     f"this node's share of the source's rate limit allows no request for"
                     f" {delay_s:.0f} s; use longer rounds or take fewer pairs from this source"
                 )
-                return SourceError("rate_limit", detail)
+                return SourceError(Reason.RATE_LIMIT, detail)
             self._throttle.reserve(delay_s, is_extra=is_extra)
             if delay_s:
                 await self._sleep(delay_s)
@@ -168,7 +169,7 @@ class RequestSender:
     async def _send_once(self, request: Request, context: QueryContext) -> _Attempt:
         """Send a request once. It may outlast the observation, so it must not change `context`."""
         start_ms = self._clock.now().mono_ms
-        outcome = "timeout"
+        outcome: str = Reason.TIMEOUT
         try:
             body, age_s = await fetch(
                 self._client,
@@ -179,20 +180,20 @@ class RequestSender:
             )
             excerpt = body[:_ERROR_BYTES].decode(errors="replace")
             if self._throttle.is_signal(excerpt):
-                raise SourceError("throttled", show(body))
+                raise SourceError(Reason.THROTTLED, show(body))
             parsed = ParsedResponse(body)
             outcome = GOOD
         except SourceError as error:
-            outcome = self._classify(error, request)
+            outcome = reason = self._classify(error, request)
             detail = context.hide(error.detail)
             failure = SourceError(
-                outcome, detail, retry_after_s=error.retry_after_s, status=error.status
+                reason, detail, retry_after_s=error.retry_after_s, status=error.status
             )
             shown = self._throttle.record_failure(failure)
             refused: dict[str, QuoteResult] = {one.pair: shown for one in request.readings}
-            if outcome == "unlisted":
+            if reason is Reason.UNLISTED:
                 self._remember(refused, start_ms, context)
-            return _Attempt(refused, _BUSY if outcome == "invalid_json" else outcome)
+            return _Attempt(refused, _BUSY if reason is Reason.INVALID_JSON else reason)
         finally:
             self.requests[outcome] += 1
         self._throttle.record_success()
@@ -220,13 +221,14 @@ class RequestSender:
         requested = {pair: one for pair, one in results.items() if pair not in context.streamed}
         self._recent.remember(requested, origin_ms)
 
-    def _classify(self, error: SourceError, request: Request) -> str:
+    def _classify(self, error: SourceError, request: Request) -> Reason:
         """Return a failed request's reason, refined by the source's known errors."""
-        if error.reason != "http_429" and self._throttle.is_signal(error.detail):
-            return "throttled"
+        if error.reason is not Reason.HTTP_429 and self._throttle.is_signal(error.detail):
+            return Reason.THROTTLED
         is_one_market = len({reading.path for reading in request.readings}) == 1
-        if error.reason == "http_4xx" and is_one_market and self._is_unknown_market(error.detail):
-            return "unlisted"
+        is_refused = error.reason is Reason.HTTP_4XX
+        if is_refused and is_one_market and self._is_unknown_market(error.detail):
+            return Reason.UNLISTED
         return error.reason
 
     def _is_unknown_market(self, text: str) -> bool:
@@ -285,8 +287,8 @@ class RequestSender:
 
 def _downgrade_unlisted(result: QuoteResult) -> QuoteResult:
     """Change the reason `unlisted` to `missing_path`; return other results unchanged."""
-    if isinstance(result, SourceError) and result.reason == "unlisted":
-        return SourceError("missing_path", result.detail)
+    if isinstance(result, SourceError) and result.reason is Reason.UNLISTED:
+        return SourceError(Reason.MISSING_PATH, result.detail)
     return result
 
 
@@ -307,4 +309,4 @@ def _quote_body(
 
 def is_missing(result: QuoteResult) -> bool:
     """Return whether a response lacks a pair's path, as an error body does."""
-    return isinstance(result, SourceError) and result.reason == "missing_path"
+    return isinstance(result, SourceError) and result.reason is Reason.MISSING_PATH

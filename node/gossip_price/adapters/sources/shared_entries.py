@@ -12,6 +12,7 @@ from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.markets.sources import Reading, Request, Source
 from gossip_price.network.pairs import format_pairs
 from gossip_price.pricing.quotes import QuoteResult, SourceError, get_quote
+from gossip_price.pricing.reasons import Reason
 
 
 def find_shared_entries(
@@ -33,5 +34,5 @@ def find_shared_entries(
                     f"{element} selects the same entry for {format_pairs(pairs)}; remove the"
                     " alternative that has no placeholder"
                 )
-                errors |= dict.fromkeys(pairs, SourceError("wrong_pair", detail))
+                errors |= dict.fromkeys(pairs, SourceError(Reason.WRONG_PAIR, detail))
     return errors

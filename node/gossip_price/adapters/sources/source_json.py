@@ -44,7 +44,7 @@ def _describe(answer: SourceAnswer) -> responses.SourceAnswer:
         ratio=None if answer.deviation_bp is None else answer.deviation_bp / 10_000,
         time=_format_time(answer.time_ms),
         latency_ms=answer.latency_ms if has_price else None,
-        reason=answer.reason or None,
+        reason=answer.reason,
         detail=answer.detail or None,
         failing_since=_format_time(answer.since_ms),
     )

@@ -31,6 +31,7 @@ from gossip_price.network.document import DAY_S
 from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import shows_trading
 from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import Now
 
 #: Streams are used for rounds of up to 30 s. The extra 3 s allow for a round that starts late.
@@ -238,7 +239,9 @@ class StreamClient:
             except* Exception as errors:  # noqa: BLE001  # a bug here must stop only the stream
                 # Log only the type, because a library's message may include input such as a proxy
                 # password.
-                self._pause(SourceError("request", type(errors.exceptions[0]).__name__), wanted)
+                self._pause(
+                    SourceError(Reason.REQUEST, type(errors.exceptions[0]).__name__), wanted
+                )
             # A task group drops a cancellation that coincides with a failure.
             now_ms = self._clock.now().mono_ms
             if wanted is not self._wanted or now_ms >= self._needed_until_ms:
@@ -275,7 +278,7 @@ class StreamClient:
                 pinging.cancel()
         except ExceptionGroup:
             if isinstance(socket, BoundedConnection) and socket.flood:
-                raise SourceError("flood", socket.flood) from None
+                raise SourceError(Reason.FLOOD, socket.flood) from None
             raise
         finally:
             self._quotes.clear()
@@ -381,7 +384,9 @@ class StreamClient:
 
     def _explain_silence(self) -> SourceError:
         excerpt = f"; last message: {show(self._last_message)}" if self._last_message else ""
-        return SourceError("silent", f"no current price for {SILENCE_MS_MAX // 1_000} s{excerpt}")
+        return SourceError(
+            Reason.SILENT, f"no current price for {SILENCE_MS_MAX // 1_000} s{excerpt}"
+        )
 
     def _pause(self, error: SourceError, wanted: StreamRequest) -> None:
         """Increase the reconnect backoff, and log the failure unless its reason is already
@@ -415,8 +420,8 @@ def _explain(error: Exception) -> SourceError:
         retry_after = next(iter(response.headers.get_all("retry-after")), "")
         return explain_status(response.status_code, bytes(response.body), retry_after)
     if isinstance(error, InvalidProxy | InvalidURI):  # str(error) would include the URL
-        return SourceError("request", f"{type(error).__name__}: {error.msg}")
+        return SourceError(Reason.REQUEST, f"{type(error).__name__}: {error.msg}")
     return SourceError(
-        "connection",
+        Reason.CONNECTION,
         f"{type(error).__name__}: {show(str(error))}{suggest_ca(error, SOURCE_CA_FIX)}",
     )

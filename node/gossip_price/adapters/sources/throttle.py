@@ -14,6 +14,7 @@ from gossip_price.adapters.sources.schedule import Timing
 from gossip_price.markets.sources import RateLimit
 from gossip_price.ports import Clock
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: Limits apply per IP address, and the four nodes of a default network often share one. Each node
 #: therefore uses a quarter.
@@ -25,7 +26,7 @@ PAUSE_S_MAX: Final = 600
 #: spent quota instead.
 BRIEF_PAUSES: Final = 10
 #: The failure reasons with which a source throttles a request.
-REFUSALS: Final = ("http_429", "throttled")
+REFUSALS: Final = (Reason.HTTP_429, Reason.THROTTLED)
 #: A limit with a longer window is applied pro rata to this one, so a spent budget returns soon.
 WINDOW_S_MAX: Final = 60
 #: Requests take different times to arrive, so a window is extended by this much unless that would
@@ -65,7 +66,7 @@ class Throttle:
         self._backoff_s = 0
         self._paused_until_ms = 0
         #: The error to report while requests are paused.
-        self.pause_error = SourceError("", "")
+        self.pause_error = SourceError(Reason.THROTTLED, "")
 
     def get_pause_s(self) -> float:
         """Return the seconds that remain of a pause that the source has asked for."""

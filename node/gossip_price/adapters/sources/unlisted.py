@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Final
 
 from gossip_price.pricing.quotes import QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: The longest time for which a pair is not requested.
 UNLISTED_MS: Final = 3_600_000
@@ -15,7 +16,7 @@ SEARCH_PAUSE_MS_MAX: Final = 60_000
 #: A pause is this fraction of the time that the fault has lasted, so a brief one ends at once.
 BACKOFF: Final = 0.25
 #: Failure reasons that may mean that the source does not list one of the requested pairs.
-_POSSIBLY_UNLISTED: Final = frozenset({"http_4xx", "missing_path", "not_a_number"})
+_POSSIBLY_UNLISTED: Final = frozenset({Reason.HTTP_4XX, Reason.MISSING_PATH, Reason.NOT_A_NUMBER})
 
 
 def is_refusal(results: Collection[QuoteResult]) -> bool:
@@ -64,7 +65,7 @@ class Unlisted:
             if not isinstance(result, SourceError) or result.quote:
                 self.errors.pop(pair, None)
                 self._missing_ms[pair] = self._refused_ms = None
-            elif result.reason == "unlisted":
+            elif result.reason is Reason.UNLISTED:
                 # A node that has just started cannot know what was quoted, so it asks twice.
                 pause_ms: float = UNLISTED_MS if pair in self._until_ms else 0
                 if pair in self._missing_ms:

@@ -7,13 +7,14 @@ import pytest
 
 from gossip_price.adapters.sources.failures import LOG_BURST, LOG_INTERVAL_MS, Failures
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 from support.sources.canned_server import ManualClock
 
 ROUND_MS = 15_000
 GOOD = Quote(Decimal(3000))
-BLOCKED = SourceError("http_4xx", "status 451: 'not in your country'")
-DOWN = SourceError("timeout", "no complete response within 5 s")
-UNLISTED = SourceError("missing_path", "no result.XYZUSD")
+BLOCKED = SourceError(Reason.HTTP_4XX, "status 451: 'not in your country'")
+DOWN = SourceError(Reason.TIMEOUT, "no complete response within 5 s")
+UNLISTED = SourceError(Reason.MISSING_PATH, "no result.XYZUSD")
 
 
 class Rounds:
@@ -60,15 +61,15 @@ def test_failure_is_logged_once_and_recovery_includes_the_duration(
     ("before", "after", "is_logged"),
     [
         (BLOCKED, DOWN, True),
-        (BLOCKED, SourceError("http_4xx", "status 401: 'not in your country'"), True),
+        (BLOCKED, SourceError(Reason.HTTP_4XX, "status 401: 'not in your country'"), True),
         (
-            SourceError("stale", "the price's timestamp is 61 s old"),
-            SourceError("stale", "the price's timestamp is 76 s old"),
+            SourceError(Reason.STALE, "the price's timestamp is 61 s old"),
+            SourceError(Reason.STALE, "the price's timestamp is 76 s old"),
             False,
         ),
         (
-            SourceError("outlier", "6448.22 is too far from the median 3000"),
-            SourceError("outlier", "6450 is too far from the median 3000.125"),
+            SourceError(Reason.OUTLIER, "6448.22 is too far from the median 3000"),
+            SourceError(Reason.OUTLIER, "6450 is too far from the median 3000.125"),
             False,
         ),
     ],
@@ -102,7 +103,7 @@ def test_a_source_that_fails_every_other_round_does_not_flood_the_log(rounds: Ro
 
 
 def test_error_is_kept_while_all_pairs_fail_and_is_not_that_of_an_unlisted_pair(rounds) -> None:
-    rounds.observe(ABC=SourceError("unlisted", "excluded"), ETH=DOWN)
+    rounds.observe(ABC=SourceError(Reason.UNLISTED, "excluded"), ETH=DOWN)
     assert rounds.failures.errors == {"kraken": f"{DOWN.reason}: {DOWN.detail}"}
     rounds.observe(ABC=UNLISTED, ETH=GOOD)
     assert rounds.failures.errors == {}

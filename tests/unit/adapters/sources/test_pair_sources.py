@@ -30,7 +30,7 @@ async def observe(monkeypatch, pairs, **price):
     node = make_price_source(load_source_settings(variables), spec.pairs)
     prices = [one.price / ONE for one in await node.observe(spec.pairs, 20)]
     await node.aclose()
-    assert [one.reason for one in node.describe()] == [""] * len(exchanges.urls)
+    assert [one.reason for one in node.describe()] == [None] * len(exchanges.urls)
     assert not any(node.get_failing_since().values())
     return prices, {url.host + url.path for url in exchanges.urls}
 

@@ -11,6 +11,7 @@ from gossip_price.adapters.sources.throttle import RECOVERY_MS, Throttle
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.sources import RateLimit
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 from support.sources.canned_server import ManualClock
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
@@ -107,8 +108,8 @@ def test_backoff_is_capped_and_the_share_recovers() -> None:
     throttle = Throttle(RateLimit(4, 60), clock)
     pauses = []
     for _ in range(8):
-        throttle.record_failure(SourceError("http_429", ""))
-        throttle.record_failure(SourceError("http_429", "a concurrent request"))
+        throttle.record_failure(SourceError(Reason.HTTP_429, ""))
+        throttle.record_failure(SourceError(Reason.HTTP_429, "a concurrent request"))
         pauses.append(throttle.get_pause_s())
         clock.mono_ms += int(pauses[-1] * 1_000)
     assert pauses == [10, 20, 40, 80, 160, 320, 600, 600]
@@ -118,7 +119,7 @@ def test_backoff_is_capped_and_the_share_recovers() -> None:
         clock.mono_ms += RECOVERY_MS
     assert spacing_s == [960, 480, 240, 120, 60, 60]
     throttle.record_success()
-    throttle.record_failure(SourceError("throttled", ""))
+    throttle.record_failure(SourceError(Reason.THROTTLED, ""))
     assert throttle.get_pause_s() == 10
 
 

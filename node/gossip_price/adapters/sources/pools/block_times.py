@@ -8,6 +8,7 @@ from typing import Final
 
 from gossip_price.adapters.sources.chain_head import Header
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: How far before the head the first search looks, and by what factor each step may extend that.
 _REACH: Final = 64
@@ -72,7 +73,7 @@ class BlockTimes:
             if below is not None:
                 return below, oldest
             if oldest.number == 0:
-                raise SourceError("rpc", "the chain is younger than the window")
+                raise SourceError(Reason.RPC, "the chain is younger than the window")
             distance = _REACH
             if seen := head.number - oldest.number:
                 rate = seen / max(1, head.time_s - oldest.time_s)

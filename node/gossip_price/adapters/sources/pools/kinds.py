@@ -22,6 +22,7 @@ from gossip_price.markets.chain_markets import NATIVE, Pool
 from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.pricing.pool_median import PoolState
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 
 class Kind(StrEnum):
@@ -132,7 +133,7 @@ def _find_kind(pool: Pool, outputs: Outputs) -> tuple[Kind, tuple[Call, ...]]:
             f"{pool.address} lacks the functions of a Uniswap v2, Uniswap v3, Solidly or Algebra"
             " pool; check the address, or add `v4` if it is Uniswap v4's PoolManager"
         )
-        raise SourceError("rpc", detail)
+        raise SourceError(Reason.RPC, detail)
     kind = _MARKS[mark.function]
     if kind is Kind.SOLIDLY_VOLATILE and read_words(mark, outputs)[0]:
         kind = Kind.SOLIDLY_STABLE
@@ -150,10 +151,10 @@ def _list_v4_calls(pool: Pool) -> tuple[Call, ...]:
 def _check_v4_pool(pool: Pool, price_call: Call, outputs: Outputs) -> None:
     if not _has_result(price_call, outputs):
         detail = f"{pool.address} is not Uniswap v4's PoolManager; check the address, or omit `v4`"
-        raise SourceError("rpc", detail)
+        raise SourceError(Reason.RPC, detail)
     if not read_words(price_call, outputs)[0]:
         detail = f"the PoolManager has no pool with the ID {pool.id}; correct base, quote and v4"
-        raise SourceError("wrong_pair", detail)
+        raise SourceError(Reason.WRONG_PAIR, detail)
 
 
 def _read_unit(token: str, outputs: Outputs) -> int:

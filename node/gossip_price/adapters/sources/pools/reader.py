@@ -15,6 +15,7 @@ from gossip_price.adapters.sources.pools.pacing import Pacer
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoint
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: Creation code that returns the block's time: TIMESTAMP, stored at 0, and a RETURN of that word.
 _TIME_CODE: Final = "0x4260005260206000f3"
@@ -61,7 +62,7 @@ class Reader:
             raise EndpointError(error.reason, detail) from None
         if code := response.find_text(("result",)):
             return multicall.is_genuine(code)
-        raise EndpointError("rpc", "the response to eth_getCode has no result")
+        raise EndpointError(Reason.RPC, "the response to eth_getCode has no result")
 
     async def read_header(self, number: int) -> Header:
         """Return a block's header, or raise `SourceError`."""
@@ -71,7 +72,7 @@ class Reader:
             if header.number == number:
                 return header
         detail = f"the endpoint lacks block {number}; use another endpoint or a shorter window"
-        raise EndpointError("rpc", detail)
+        raise EndpointError(Reason.RPC, detail)
 
     async def call_for_time(self, block: int) -> str | SourceError:
         """Return the Unix time that a call at a block sees, in hex, or why that call failed."""

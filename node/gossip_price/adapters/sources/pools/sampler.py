@@ -29,6 +29,7 @@ from gossip_price.pricing.pool_median import (
     list_periods,
 )
 from gossip_price.pricing.quotes import QuoteResult, SourceError
+from gossip_price.pricing.reasons import Reason
 
 #: How long samples outlive their window, for a round that is still being observed.
 _KEEP_S: Final = 60
@@ -152,7 +153,7 @@ class PoolSampler:
             f"{len(self._states[pool])} of {SAMPLES} samples have been read; the endpoint limits"
             " requests, so the node reads the others between rounds"
         )
-        return SourceError("rate_limit", detail)
+        return SourceError(Reason.RATE_LIMIT, detail)
 
 
 async def _request_layout(pool: Pool, head: Header, rpc: Reader) -> Layout:

@@ -17,11 +17,12 @@ from gossip_price.adapters.sources.rpc_endpoint import RevertError, gather_in_or
 from gossip_price.markets.chain_markets import Pool
 from gossip_price.pricing.pool_median import Period, PoolState, choose_block
 from gossip_price.pricing.quotes import SourceError
+from gossip_price.pricing.reasons import Reason
 
 _WORD: Final = re.compile(r"0x[0-9a-fA-F]{64}")
 _TIME: Final = Call(multicall.ADDRESS, "getCurrentBlockTimestamp()")
 #: The reasons of a request that the endpoint has answered with an error other than throttling.
-_DECLINED: Final = ("rpc", "http_4xx", "http_5xx")
+_DECLINED: Final = (Reason.RPC, Reason.HTTP_4XX, Reason.HTTP_5XX)
 _REMEDIES: Final = "use another endpoint or a shorter window"
 
 Failures = dict[Pool, SourceError]
@@ -96,7 +97,9 @@ class Window:
             first = await self._times.find(period.start_s, head, rpc.read_header)
             if not _WORD.fullmatch(last.hash):
                 self._times.discard(last)
-                raise SourceError("rpc", f"block {last.number} has no hash; use another endpoint")
+                raise SourceError(
+                    Reason.RPC, f"block {last.number} has no hash; use another endpoint"
+                )
         except SourceError as error:
             return dict.fromkeys(layouts, error)
         sample = _choose_sample(first, last)
@@ -153,14 +156,14 @@ async def _check_time(time: str | SourceError, sample: _Sample, head: Header, rp
         detail = f"{unknown} ({time.detail})" if time.reason in _DECLINED else time.detail
         raise SourceError(time.reason, detail)
     if not _WORD.fullmatch(time):
-        raise SourceError("rpc", unknown)
+        raise SourceError(Reason.RPC, unknown)
     limit_s = sample.last.time_s
     if head == sample.last and head.number != sample.number:
         # The latest state is still from this period, so it would meet that limit.
         limit_s = (await rpc.read_header(sample.number)).time_s
     if int(time, 16) > limit_s:
         detail = f"the endpoint returned a later state for block {sample.number}; {_REMEDIES}"
-        raise SourceError("rpc", detail)
+        raise SourceError(Reason.RPC, detail)
 
 
 def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, head: Header) -> None:
@@ -172,7 +175,7 @@ def _check_outputs(calls: Sequence[Call], outputs: Outputs, sample: _Sample, hea
             detail = f"the pool did not exist at {block}; wait until it is older than the window"
             if _TIME not in outputs:  # some endpoints report missing state in the same way
                 detail += f", and if it is, {_REMEDIES}"
-            raise SourceError("rpc", detail)
+            raise SourceError(Reason.RPC, detail)
         if not isinstance(output, str | RevertError):
             if output.reason not in _DECLINED:
                 raise SourceError(output.reason, output.detail)

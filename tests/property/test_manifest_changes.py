@@ -38,6 +38,7 @@ def make_manifest(tokens, exchange):
 
     sources = [make_source(exchange)]
     derived = {}
+    components = []
     entries = {pair: {"name": pair, "sources": [exchange]} for pair in (ETH, *tokens)}
     if "POOL-USD" in tokens:
         sources.append(make_source("pool"))
@@ -47,10 +48,11 @@ def make_manifest(tokens, exchange):
     if "DERIVED-USD" in tokens:
         derived["DERIVED-USD"] = ["DERIVED-ETH", ETH]
         entries["DERIVED-USD"] = "DERIVED-USD"
+        components.append({"name": "DERIVED-ETH", "sources": [exchange]})
     if "CAPPED-USD" in tokens:
         entries["CAPPED-USD"]["maxPrice"] = 10
-    spec = {"pairs": list(entries.values()), "price": {"sources": sources, "derived": derived}}
-    return json.dumps(make_resource(spec))
+    price = {"sources": sources, "derived": derived, "components": components}
+    return json.dumps(make_resource({"pairs": list(entries.values()), "price": price}))
 
 
 class Host:

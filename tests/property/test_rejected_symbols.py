@@ -18,6 +18,7 @@ import httpx
 import pytest
 
 from gossip_price.adapters.sources import observer
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_mapping import parse_source
 from support.sources.price_observer import make_observer
 from support.sources.simulated_loop import simulate
@@ -53,8 +54,10 @@ class Vendor:
             vendor = {"name": "vendor", "url": self.url, "path": ["{pair}"], "exclude": ["ETH"]}
             other = {"name": "other", "url": "https://other/", "path": ["{pair}"]}
             sources = map(parse_source, [vendor, other])
+            bounds = dict.fromkeys(self.pairs, PriceBounds(sources=("vendor",)))
+            options = {"clock": loop, "sleep": asyncio.sleep, "bounds": bounds}
             lost = []
-            async with aclosing(make_observer(*sources, clock=loop, sleep=asyncio.sleep)) as node:
+            async with aclosing(make_observer(*sources, **options)) as node:
                 for number in range(rounds):
                     await asyncio.sleep(number * INTERVAL_S + 1 - loop.time())
                     seen = await node.observe([*self.pairs, "ETH-USD"], deadline_s)

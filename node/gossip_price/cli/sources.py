@@ -12,7 +12,6 @@ import os
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -48,18 +47,18 @@ from gossip_price.config.settings import (
     read_raw_settings,
 )
 from gossip_price.legacy.documents import find_price_bounds
-from gossip_price.markets.coverage import assign_pairs, list_requested_pairs, resolve_derived
+from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
-from gossip_price.markets.source_warnings import find_source_warnings
+from gossip_price.markets.source_warnings import SourceWarnings, find_source_warnings
 from gossip_price.markets.sources import Source
 from gossip_price.network.bands import compute_confidence, find_bands, omit_edges
 from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import ProblemsError
-from gossip_price.pricing.combining import Combination, ResultsBySource
-from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.combining import Combination, ResultsBySource, explain_unavailable
 from gossip_price.pricing.quotes import Quote
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
@@ -98,7 +97,7 @@ class _Results(NamedTuple):
     prices: Sequence[SourcePrice]
     responses: Sequence[SourceAnswer]
     described: Mapping[str, Any]
-    by_source: ResultsBySource
+    outcome: Combination
     misfits: Mapping[str, Misfit]
     pools: Pools
 
@@ -135,16 +134,16 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "Queries the sources in the manifest or in GP_SOURCES as a node with the same settings"
         " would. If no source is configured, it queries all built-in sources (presets), and"
         " --cross-check compares the default source with the others. Exit codes: 0 all sources"
-        " agree; 1 a source failed or deviates by more than 1%, or a pair has no price or too few"
-        " sources that are fast enough for the interval; 2 the configuration is invalid and no"
-        " source was queried."
+        " agree; 1 a source failed or deviates by more than 1%, a pair, component or conversion"
+        " rate has no price, or a pair has too few sources that are fast enough for the interval; 2"
+        " the configuration is invalid and no source was queried."
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Query the sources and print the results.
 
-    Returns 0 if all sources agree, 1 if a source fails or deviates or a pair has no timely price,
+    Returns 0 if all sources agree, 1 if a source fails or deviates or a price is missing or late,
     and 2 if the configuration is invalid.
     """
     try:
@@ -159,25 +158,39 @@ def run(options: argparse.Namespace) -> int:
     bands = _compute_bands(query.pairs, results.prices)
     late_pairs = _find_late_pairs(query, results)
     warnings = _list_warnings(query, results, late_pairs)
+    outcome = results.outcome
     comparisons = None
     if options.cross_check:
-        comparisons = _cross_check(query, prices, results)
+        outcome = _combine_configured(query, outcome.by_source)
+        comparisons = _cross_check(query, prices, results.responses, outcome)
+    unpriced = list(outcome.list_unpriced())
 
     if options.json:
-        print(format_json(results.described, bands, results.pools, warnings, comparisons))
+        print(
+            format_json(
+                results.described,
+                bands,
+                results.pools,
+                unpriced,
+                warnings=warnings,
+                comparisons=comparisons,
+            )
+        )
     else:
         now_ms = int(time.time() * 1000)
-        lines = format_tables(prices, bands, results.responses, results.pools, now_ms)
+        lines = format_tables(
+            prices, bands, results.responses, results.pools, unpriced, now_ms=now_ms
+        )
         lines += [f"warning: {one}" for one in warnings]
         if comparisons is not None:
             lines += ["", *map(format_comparison, comparisons)]
         print("\n".join(lines))
 
     if comparisons is None:
-        is_ok = not any(map(_has_problem, results.responses)) and all(one.price for one in prices)
+        is_ok = not any(map(_has_problem, results.responses))
     else:
         is_ok = not any(one.problem for one in comparisons)
-    if is_ok and not late_pairs:
+    if is_ok and not unpriced and not late_pairs:
         return EXIT_OK
     if query.settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
         print(f"gossip-price sources: {unused}", file=sys.stderr)
@@ -256,7 +269,8 @@ async def _query_sources(query: _Query) -> _Results:
         prices = await source.probe(query.pairs, deadline_s, query.max_deviation_bp)
         responses = source.describe()
         described = msgspec.to_builtins(describe_sources(source))
-        by_source = source.outcome.by_source if source.outcome else {}
+        outcome = source.outcome
+        assert outcome is not None  # noqa: S101  # `probe` sets it
         pools = await source.describe_pools()
         misfits = {}
         if timing is not None:
@@ -268,7 +282,7 @@ async def _query_sources(query: _Query) -> _Results:
         await source.aclose()
     names = (one.name for one in query.configured.sources)
     own_misfits = {name: misfits[name] for name in names if name in misfits}
-    return _Results(prices, responses, described, by_source, own_misfits, pools)
+    return _Results(prices, responses, described, outcome, own_misfits, pools)
 
 
 def _compute_bands(pairs: Sequence[str], prices: Sequence[SourcePrice]) -> dict[str, BandUnits]:
@@ -287,13 +301,14 @@ def _find_late_pairs(query: _Query, results: _Results) -> list[str]:
     slow = [name for name, misfit in results.misfits.items() if misfit.is_slow]
     if not slow:
         return []
-    timely = dict(results.by_source)
+    timely = dict(results.outcome.by_source)
     for name in slow:
         # Its errors stay, because they show which pairs it does not list.
         received = timely[name].items()
         timely[name] = {pair: one for pair, one in received if not isinstance(one, Quote)}
     priced_in_time = set(_list_priced(query, timely))
-    return [pair for pair in _list_priced(query, results.by_source) if pair not in priced_in_time]
+    priced = _list_priced(query, results.outcome.by_source)
+    return [pair for pair in priced if pair not in priced_in_time]
 
 
 def _list_priced(query: _Query, by_source: ResultsBySource) -> list[str]:
@@ -302,35 +317,33 @@ def _list_priced(query: _Query, by_source: ResultsBySource) -> list[str]:
     return [pair for pair in outcome.plan.pairs if outcome.has_price(pair)]
 
 
-def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combination:
-    """Combine the results as a node would, without the added presets."""
+def _plan_configured(query: _Query, pairs: Sequence[str]) -> Plan:
+    """Return the plan that a node would have for these pairs, without the added presets."""
     configured = query.configured
     bounds = query.default_bounds if configured.price_bounds is None else configured.price_bounds
-    sources = assign_pairs(configured.sources, bounds)
-    plan = Plan(query.pairs, sources, resolve_derived(configured.derived, sources))
-    return Combination(
-        plan,
-        {source.name: by_source[source.name] for source in sources},
-        configured.min_sources,
-        bounds,
-        is_weighted=configured.weights is Weights.VOLUME,
-        has_quoted=lambda _name, _pair: False,
-    )
+    return Plan(pairs, configured.sources, configured.derived, configured.min_sources, bounds)
+
+
+def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combination:
+    """Combine the results as a node would, without the added presets."""
+    plan = _plan_configured(query, query.pairs)
+    own = explain_unavailable(plan)
+    for name, planned in plan.by_source.items():
+        # A cross-check also asks the configured presets that a pair does not name.
+        own[name] |= {
+            pair: one for pair, one in by_source[name].items() if pair in planned.requested
+        }
+    return Combination(plan, own, is_weighted=query.configured.weights is Weights.VOLUME)
 
 
 def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) -> list[str]:
     """Return the warnings about the user's settings, without the presets that the command adds."""
     configured = query.configured
-    responses = results.responses
-    bounds = configured.price_bounds or {}
-    review = partial(
-        find_source_warnings,
-        sources=assign_pairs(configured.sources, bounds),
-        derived=resolve_derived(configured.derived, configured.sources),
-        min_sources=configured.min_sources,
-        bounds=bounds,
-        unlisted={(one.source, one.pair) for one in responses if one.reason is Reason.UNLISTED},
-    )
+    unlisted = results.outcome.find_unlisted()
+
+    def review(pairs: Sequence[str]) -> SourceWarnings:
+        return find_source_warnings(_plan_configured(query, pairs), unlisted)
+
     ambiguous, dependent, fragile = review(query.pairs)
     if query.others:
         # A node observes all pairs together, and may then lack a quote that this query has.
@@ -365,22 +378,22 @@ def _explain_undated(source: Source) -> str:
 
 
 def _cross_check(
-    query: _Query, prices: Sequence[SourcePrice], results: _Results
+    query: _Query,
+    prices: Sequence[SourcePrice],
+    responses: Sequence[SourceAnswer],
+    outcome: Combination,
 ) -> list[Comparison]:
-    """Compare the configured sources with the presets that were added to them."""
+    """Compare the configured sources, which gave `outcome`, with the presets that were added."""
     configured = query.configured
     extended = query.settings
     pairs = [one.pair for one in prices]
     derived = resolve_derived(extended.derived, extended.sources)
     names = [source.name for source in configured.sources]
-    outcome = _combine_configured(query, results.by_source)
+    failures = {one.pair: one.detail for one in outcome.list_unpriced()}
     comparisons = []
     for pair in list_requested_pairs(pairs, (), derived):
         own = (configured.price_bounds or {}).get(pair, UNBOUNDED)
-        needed = own.min_sources or 1
-        if pair in outcome.plan.required and pair not in outcome.plan.contract_components:
-            needed = outcome.count_needed(pair)
-        comparisons.append(compare(pair, results.responses, own.sources or names, needed))
+        comparisons.append(compare(pair, responses, own.sources or names, failures.get(pair, "")))
     direct: Sequence[SourceAnswer] = ()
     if computed := [pair for pair in pairs if pair in derived]:
         # A pair's own sources may be custom ones, which this query lacks.

@@ -14,6 +14,8 @@ from gossip_price.adapters.sources.response import show
 from gossip_price.markets.chain_markets import NATIVE
 from gossip_price.markets.conversions import shorten
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP
+from gossip_price.markets.table import Role
+from gossip_price.pricing.combining import Unpriced
 from gossip_price.pricing.pool_median import SAMPLES, describe_depth
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice
@@ -38,6 +40,8 @@ def format_json(
     described: Mapping[str, Any],
     bands: Mapping[str, BandUnits],
     pools: Pools,
+    unpriced: Sequence[Unpriced],
+    *,
     warnings: Sequence[str],
     comparisons: Sequence[Comparison] | None,
 ) -> str:
@@ -50,6 +54,7 @@ def format_json(
         }
     if pools:
         output["pools"] = [_encode_pool(*key, pool) for key, pool in pools.items()]
+    output["unpriced"] = [one._asdict() for one in unpriced]
     output["warnings"] = warnings
     if comparisons is not None:
         output["crossCheck"] = [one._asdict() for one in comparisons]
@@ -61,12 +66,15 @@ def format_tables(
     bands: Mapping[str, BandUnits],
     responses: Sequence[SourceAnswer],
     pools: Pools,
+    unpriced: Sequence[Unpriced],
+    *,
     now_ms: int,
 ) -> list[str]:
     """Return the output lines: each pair's price and band, a table of sources, and its pools."""
     lines = []
     shown = {one.pair: one for one in prices}
-    for pair in dict.fromkeys([*shown, *(one.pair for one in responses)]):
+    inputs = [one.pair for one in responses] + [one.pair for one in unpriced]
+    for pair in dict.fromkeys([*shown, *inputs]):
         aggregate = shown.get(pair)
         if aggregate is None:
             lines.append(f"{pair}  (used to calculate other pairs)")
@@ -85,6 +93,11 @@ def format_tables(
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
         else:
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
+        lines += (
+            f"  NO PRICE as a {one.role}: {one.reason}: {one.detail}"
+            for one in unpriced
+            if one.pair == pair and one.role is not Role.PAIR
+        )
         rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
         lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
         for (source, priced), pool in pools.items():

@@ -21,7 +21,8 @@ from gossip_price.network.epochs import EpochChain
 from gossip_price.network.transports import TransportChoice, make_transport_variables
 from gossip_price.parsing.problems import Problem, show
 from gossip_price.spec.node_settings import PRICING, SERVING, SETTINGS, STORAGE, make_variables
-from gossip_price.spec.parse import describe_unlisted, make_source_problems
+from gossip_price.spec.parse import describe_unlisted
+from gossip_price.spec.price_rules import make_source_problems
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
 from gossip_price.system.user_files import YAML_BYTES_MAX, UserFileError, read_text, require_regular
 

@@ -16,14 +16,17 @@ from gossip_price.parsing.problems import Problem
 from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
-    find_unpriced,
     load_yaml,
-    make_source_problems,
     merge_overrides,
     parse_network,
-    review_sources,
 )
 from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.price_rules import (
+    find_unpriced,
+    find_unused_components,
+    make_source_problems,
+    review_sources,
+)
 from gossip_price.spec.pushers import warn_of_local_pushers
 from gossip_price.spec.resource_warnings import find_resource_warnings
 from gossip_price.spec.serving import warn_of_local_replicas
@@ -81,7 +84,11 @@ def print_warnings(
     local = (*warn_of_local_pushers(spec.pushers), *warn_of_local_replicas(spec.read_replicas))
     weaknesses = chain(*review_sources(spec)) if review else ()
     refusals = list_refusals(spec.price.sources)
-    sources = (*find_unpriced(spec), *make_source_problems(chain(refusals, weaknesses)))
+    sources = (
+        *find_unpriced(spec),
+        *find_unused_components(spec),
+        *make_source_problems(chain(refusals, weaknesses)),
+    )
     for warning in (*find_deprecations(spec), *sources, *local, *find_resource_warnings(spec)):
         print(f"gossip-price: warning: {locate(warning)}", file=sys.stderr)
 

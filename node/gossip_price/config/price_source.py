@@ -29,7 +29,7 @@ def make_price_source(
         allowed = f"1 to {count} (the number of configured sources)"
         raise SettingsError([Problem("GP_MINSOURCES", str(settings.min_sources), allowed)])
     bounds = default_bounds if settings.price_bounds is None else settings.price_bounds
-    found = find_bounds_problems(bounds, settings.sources, settings.min_sources, settings.derived)
+    found = find_bounds_problems(bounds, settings.sources, settings.derived)
     if problems := list(found):
         raise SettingsError(
             [Problem("GP_PRICE_BOUNDS", None, one, is_sentence=True) for one in problems]

@@ -223,6 +223,8 @@ def _explain_member(view: Evidence, author: Label) -> Iterator[_Finding]:
         yield _Finding(author, f"{{who}} had no {lacking.pair} {lacking.role}")
     elif main.reason == Reason.OUT_OF_RANGE:
         yield _Finding(author, "{who} had a price outside the pair's limits")
+    elif main.reason == Reason.SETTINGS:
+        yield _Finding(author, "{who} lacked a setting for the pair")
     elif any(one.reason for one in live) and prices[1:]:
         spread = _measure(min(prices), max(prices), median(prices))
         yield _Finding(author, f"{{who}} had {len(prices)} sources, {{size}} apart", spread)

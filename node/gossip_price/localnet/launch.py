@@ -59,8 +59,9 @@ from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
 from gossip_price.spec.node_settings import SERVING, STORAGE, make_price_variables, make_variables
-from gossip_price.spec.parse import make_resource, review_sources
+from gossip_price.spec.parse import make_resource
 from gossip_price.spec.parts import PriceNetwork, PricePart
+from gossip_price.spec.price_rules import review_sources
 
 #: Default round length of a local network. A deployed network defaults to 10 minutes.
 INTERVAL_S: Final = 15

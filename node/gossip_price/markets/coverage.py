@@ -8,7 +8,7 @@ from typing import Final
 
 from gossip_price.markets.ambiguity import explain_ambiguity
 from gossip_price.markets.conversions import Derived, find_factors, order_derived
-from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 
 #: A warning quotes the reasons of at most this many sources.
@@ -90,7 +90,9 @@ def list_requested_pairs(
 
 def provides_rate(source: Source, pair: str) -> bool:
     """Return whether a source is asked for a conversion rate, and needs no other to convert it."""
-    return source.names_base and source.find_rate(pair) == "" and not source.find_exclusion(pair)
+    # Unless the rate names it, a source with one price would return that of another pair.
+    can_have_it = source.names_base or pair in source.named_by
+    return can_have_it and source.find_rate(pair) == "" and not source.find_exclusion(pair)
 
 
 def find_coverage_problem(
@@ -126,35 +128,6 @@ def find_coverage_problem(
                     f" source provides the {rate} rate; add one that does, such as coinbase or"
                     " kraken"
                 )
-    return None
-
-
-def find_shortage(
-    pairs: Sequence[str],
-    sources: Sequence[Source],
-    derived: Derived,
-    *,
-    min_sources: int,
-    bounds: Mapping[str, PriceBounds],
-) -> str | None:
-    """Return an error message if a pair needs a source that serves only the pairs that name it."""
-    requested = list_requested_pairs(pairs, (), derived)
-    reserved = [source.name for source in sources if source.reserve(requested).is_reserved]
-    if not reserved:
-        return None
-    others = [source for source in sources if source.name not in reserved]
-    for pair in requested:
-        limits = bounds.get(pair, UNBOUNDED)
-        needed = limits.min_sources or min_sources
-        if limits.sources or len(others) >= needed:
-            continue
-        if pair not in pairs and any(source.find_chain_market(pair) for source in others):
-            continue  # a component with a contract needs only the sources that it has
-        remedy = f"add a source, or set minSources: {len(others)}" if others else "add a source"
-        return (
-            f"{pair} has {len(others)} of the {needed} sources that it needs (minSources), because"
-            f" {', '.join(reserved)} can serve only the pairs that name it; {remedy}"
-        )
     return None
 
 

@@ -37,8 +37,8 @@ _DESCRIBED_MAX: Final = 3
 _SourceNames = Annotated[tuple[Text, ...], Listed, Field(min_length=1, max_length=SOURCES_MAX)]
 
 
-class BoundsSpec(Part):
-    """A pair's limits as written in a manifest or a setting."""
+class LimitsSpec(Part):
+    """The sources and limits of a pair, component or conversion rate, as written in a manifest."""
 
     min_price: Number | None = Field(
         default=None,
@@ -53,13 +53,13 @@ class BoundsSpec(Part):
     sources: _SourceNames | None = Field(
         default=None,
         description="Names of the sources in `price.sources` that are asked for this pair. Defaults"
-        " to all that can tell this pair from others, or for a contract's rate to those that read"
-        " it. The list must have at least `minSources` names.",
+        " to all that may have it. A pair with a contract and another source must name them, unless"
+        " it is a redemption rate.",
     )
     min_sources: SourceCount | None = Field(
         default=None,
-        description="Number of sources that must give a usable price for this pair. Defaults to"
-        " `price.minSources`. Unlike there, 1 lets a single source set the price.",
+        description="Number of sources that must give a usable price for this pair. Unlike in"
+        " `price.minSources`, 1 lets a single source set the price.",
     )
     min_volume: Number | None = Field(
         default=None,
@@ -83,17 +83,11 @@ class BoundsSpec(Part):
         " one tick (the smallest price step). By default, the limit is 5%, but a pair with three or"
         " more markets still uses a wider one unless its ask exceeds twice its bid.",
     )
-    band_floor: Deviation | None = Field(
-        default=None,
-        description="Smallest distance from a member's price to the low and the high of the pair's"
-        " `band`. Defaults to 0.05%. If the pair has three or more sources but fewer than three are"
-        " usable, the default becomes half of `price.maxDeviation`, at most 1%.",
-    )
 
     @property
     def bounds(self) -> PriceBounds:
         """The limits as a plain value."""
-        return PriceBounds(**{name: getattr(self, name) for name in BoundsSpec.model_fields})
+        return PriceBounds(**{name: value for name, value in self if name in PriceBounds._fields})
 
     @model_validator(mode="after")
     def _check_order(self) -> Self:
@@ -104,6 +98,17 @@ class BoundsSpec(Part):
                 is_sentence=True,
             )
         return self
+
+
+class BoundsSpec(LimitsSpec):
+    """The limits of a pair that may have a band, as written in a manifest or a setting."""
+
+    band_floor: Deviation | None = Field(
+        default=None,
+        description="Smallest distance from a member's price to the low and the high of the pair's"
+        " `band`. Defaults to 0.05%. If the pair has three or more sources but fewer than three are"
+        " usable, the default becomes half of `price.maxDeviation`, at most 1%.",
+    )
 
 
 _BY_PAIR: Final = TypeAdapter(dict[Pair, BoundsSpec])
@@ -124,13 +129,13 @@ def parse_bounds(value: object) -> dict[str, PriceBounds]:
 
 
 def find_bounds_problems(
-    bounds: Mapping[str, PriceBounds], sources: Sequence[Source], min_sources: int, derived: Derived
+    bounds: Mapping[str, PriceBounds], sources: Sequence[Source], derived: Derived
 ) -> Iterator[str]:
     """Yield an error for each limit that the sources can never meet, or that has no effect."""
     known = [source.name for source in sources]
     for pair, limits in bounds.items():
         own = limits.sources or ()
-        needed = limits.min_sources or min_sources
+        needed = limits.min_sources or 1
         if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
             yield (
                 f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"
@@ -144,15 +149,20 @@ def find_bounds_problems(
         elif len(set(own)) < len(own):
             yield f"{pair} names a source more than once; list each of its sources once"
         elif 0 < len(own) < needed:
-            yield (
-                f"{pair} needs {needed} sources (minSources) but names only {len(own)}; name more,"
-                f" or set minSources: {len(own)} on the pair"
-            )
-        elif (limits.min_sources or 0) > len(known):
+            yield explain_short_list(pair, needed, len(own))
+        elif needed > len(known):
             yield (
                 f"{pair} has minSources {limits.min_sources}; expected at most the number of"
                 f" sources ({len(known)})"
             )
+
+
+def explain_short_list(pair: str, needed: int, named: int) -> str:
+    """Return the error for a pair that names fewer sources than it needs."""
+    return (
+        f"{pair} needs {needed} sources (minSources) but names only {named}; name more, or set"
+        f" minSources: {named} on the pair"
+    )
 
 
 def list_quote_limits(bounds: PriceBounds) -> list[str]:

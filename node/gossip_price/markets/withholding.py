@@ -7,7 +7,7 @@ quote, and the explanation has the correction.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from gossip_price.markets.ambiguity import explain_collision, explain_unclaimed
 from gossip_price.markets.collisions import find_collisions
@@ -26,6 +26,14 @@ class Withheld(NamedTuple):
     is_expected: bool = False
 
 
+#: A redemption rate and the market price of the same name differ in a depeg.
+_MARKET_PRICE: Final = Withheld(
+    "the pair is a contract's redemption rate; to include market prices, name its sources, as in"
+    " `{name: PAIR, sources: [...]}`",
+    is_expected=True,
+)
+
+
 def find_withheld(
     sources: Sequence[Source], pairs: Sequence[str], rates: Sequence[str]
 ) -> dict[str, dict[str, Withheld]]:
@@ -35,14 +43,14 @@ def find_withheld(
     rates that are not among them.
     """
     configured = [source for source in sources if not source.is_reference]
-    readers = _find_rate_readers(configured, [*pairs, *rates])
+    redeemed = _list_redeemed(configured, [*pairs, *rates])
     has_markets = any(source.names_base for source in configured)
     withheld: dict[str, dict[str, Withheld]] = {source.name: {} for source in sources}
     for source in configured:
         market_prices = {
-            pair: _withhold_market_price(pair, configured)
-            for pair, names in readers.items()
-            if source.name not in names and not source.find_exclusion(pair)
+            pair: _MARKET_PRICE
+            for pair in redeemed
+            if source.chain is None and not source.find_exclusion(pair)
         }
         other_pairs = [pair for pair in pairs if pair not in market_prices]
         other_rates = [rate for rate in rates if rate not in market_prices]
@@ -54,29 +62,16 @@ def find_withheld(
     return withheld
 
 
-def _find_rate_readers(sources: Sequence[Source], pairs: Iterable[str]) -> dict[str, list[str]]:
-    """Return the sources that read a contract's rate, for each pair that names no sources."""
+def _list_redeemed(sources: Sequence[Source], pairs: Iterable[str]) -> list[str]:
+    """Return the pairs that name no sources, and whose contracts are all redemption rates."""
     named = {pair for source in sources for pair in source.named_by}
     on_chain = [source for source in sources if source.chain is not None]
-    readers: dict[str, list[str]] = {}
+    redeemed = []
     for pair in pairs:
-        for source in on_chain:
-            market = source.find_chain_market(pair)
-            if market is not None and market.is_rate and pair not in named:
-                readers.setdefault(pair, []).append(source.name)
-    return readers
-
-
-def _withhold_market_price(pair: str, sources: Sequence[Source]) -> Withheld:
-    """A redemption rate and the market price of the same name differ in a depeg."""
-    # To name a custom API would vouch for its asset and currency, which only the user can do.
-    known = (source for source in sources if source.chain or not source.is_custom)
-    names = ", ".join(source.name for source in known if not source.find_exclusion(pair))
-    detail = (
-        f"the pair is a contract's rate; if that is a market price, write `{{name: {pair}, sources:"
-        f" [{names}]}}` in spec.pairs, with each source that has the pair"
-    )
-    return Withheld(detail, is_expected=True)
+        markets = [market for source in on_chain if (market := source.find_chain_market(pair))]
+        if markets and pair not in named and all(market.is_redemption_rate for market in markets):
+            redeemed.append(pair)
+    return redeemed
 
 
 def _withhold_collisions(

@@ -3,11 +3,12 @@
 Read the modules in this order:
 
 1. `quotes`: what a source can return.
-2. `plan`: which source is asked for which pair, and which quotes need a conversion rate.
+2. `markets.table` and `markets.plan`: which sources each pair has, and how many it needs.
 3. `dead_markets`: which quotes are usable.
 4. `aggregation`: the conversion of a quote, the median of a pair, and the product of components.
-5. `combining`: the order of those steps, and how many sources each needs, given their `history`.
-6. `band`: the uncertainty of the result.
+5. `endpoints`: the one quote of a contract with spare endpoints.
+6. `combining`: the order of those steps.
+7. `band`: the uncertainty of the result.
 
 `pool_median` turns the samples of a pool into one quote, before step 3.
 `trace` decides nothing. It records these steps for `gossip-price explain`.

@@ -49,13 +49,15 @@ class Aggregate(Struct, frozen=True, gc=False):
     `price` is unrounded, or None if there is no price. `seen` is the same outcome in the form that
     the state machine takes. `results` has each source's converted quote or what is wrong with it.
     A quote can be reported there and still count, if `seen.sources` names its source. `live` is the
-    number of quotes behind a price, including any outliers that were dropped.
+    number of quotes behind a price, including any outliers that were dropped. `spares` names the
+    endpoints that were omitted, because another one gave their contract's quote.
     """
 
     price: Decimal | None
     seen: SourcePrice
     results: QuoteResults
     live: int = 0
+    spares: Collection[str] = ()
 
 
 class _Comparison(NamedTuple):
@@ -71,7 +73,7 @@ class _Comparison(NamedTuple):
     counted: Mapping[str, Quote]
 
 
-def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteResult:
+def convert(result: QuoteResult, rate: str, outcome: Aggregate) -> QuoteResult:
     """Convert a source's quote to the pair's quote currency, at the price of the pair `rate`.
 
     Without a price in the rate's `outcome`, the quote fails with `no_rate`; a rate is never assumed
@@ -82,9 +84,9 @@ def convert(result: QuoteResult, rate: str, outcome: Aggregate | None) -> QuoteR
         shown = result.quote and convert(result.quote, rate, outcome)
         quote = shown if isinstance(shown, Quote) else None
         return SourceError(result.reason, result.detail, quote=quote)
-    if outcome is None or outcome.price is None:
-        cause = f": {outcome.seen.detail}" if outcome else ""
-        return SourceError(Reason.NO_RATE, f"the conversion rate {rate} is unavailable{cause}")
+    if outcome.price is None:
+        detail = f"the conversion rate {rate} is unavailable: {outcome.seen.detail}"
+        return SourceError(Reason.NO_RATE, detail)
     price = ARITHMETIC.multiply(result.price, outcome.price)
     try:
         check_range(price)
@@ -141,7 +143,7 @@ def _compare(live: Mapping[str, Quote], bounds: PriceBounds) -> _Comparison:
     """Find the outliers among one or more quotes, and decide whether they count."""
     prices = _sort_prices(live)
     median = compute_median(prices)
-    outliers = _find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP)
+    outliers = find_outliers(live, prices, median, bounds.outlier_limit or OUTLIER_LIMIT_BP)
     near = _omit(live, outliers) if outliers else live
     drops_outliers = bounds.drop_outliers or len(live) < OUTVOTING
     counted = near if drops_outliers else live
@@ -217,7 +219,7 @@ def list_outliers(outcome: Aggregate, bounds: PriceBounds) -> list[str]:
     if doubted and outcome.price:
         ordered = sorted([outcome.price, *(one.price for one in doubted.values())])
         limit_bp = bounds.outlier_limit or OUTLIER_LIMIT_BP
-        far = _find_outliers(doubted, ordered, outcome.price, limit_bp)
+        far = find_outliers(doubted, ordered, outcome.price, limit_bp)
     return [name for name, one in errors.items() if one.reason is Reason.OUTLIER or name in far]
 
 
@@ -257,6 +259,11 @@ def _sort_prices(quotes: Mapping[str, Quote]) -> list[Decimal]:
     return sorted([quote.price for quote in quotes.values()])
 
 
+def measure_distance(one: Decimal, other: Decimal) -> Decimal:
+    """Return the exact distance between two prices."""
+    return ARITHMETIC.abs(ARITHMETIC.subtract(one, other))
+
+
 def _measure_spread_bp(ordered: Sequence[Decimal]) -> int:
     return round(ARITHMETIC.divide((ordered[-1] - ordered[0]) * 10_000, compute_median(ordered)))
 
@@ -284,7 +291,7 @@ def _find_doubted(quotes: Mapping[str, Quote], bounds: PriceBounds) -> dict[str,
     return doubted
 
 
-def _find_outliers(
+def find_outliers(
     quotes: Mapping[str, Quote], ordered: Sequence[Decimal], median: Decimal, limit_bp: int
 ) -> dict[str, SourceError]:
     """Return an error for each quote that is too far from the median of their sorted prices."""
@@ -298,7 +305,7 @@ def _find_outliers(
             quote=one,
         )
         for name, one in quotes.items()
-        if ARITHMETIC.abs(ARITHMETIC.subtract(one.price, median)) > allowed
+        if measure_distance(one.price, median) > allowed
     }
 
 

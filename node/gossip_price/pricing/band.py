@@ -12,7 +12,10 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from gossip_price.markets.conversions import ARITHMETIC, multiply
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_policy import BAND_FLOOR_BP, OUTVOTING, UNBOUNDED
+from gossip_price.markets.table import Row
+from gossip_price.pricing.aggregation import Aggregate
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.dead_markets import clamp_to_book, is_thin
 from gossip_price.pricing.quotes import Quote, get_live_quote
@@ -25,7 +28,7 @@ DEGRADED_FLOOR_MAX_BP: Final = 100
 class _Range(NamedTuple):
     """The uncertainty of a price.
 
-    `is_degraded` means that three or more sources list the pair or one of its factors, but fewer
+    `is_degraded` means that the pair or one of its factors has three or more sources, but fewer
     are live. The range then understates how far the markets disagree.
     """
 
@@ -42,8 +45,12 @@ _EXACT: Final = _Range(Decimal(1), Decimal(1), Decimal(1), is_degraded=False)
 def observe_edges(prices: Combination, max_deviation_bp: int) -> dict[str, SourcePrice]:
     """Return the observation of each edge in the plan. It fails if and as its pair does."""
     plan = prices.plan
-    rates = _find_ranges(prices, plan.rate_parts, {}, is_rate=True)
-    ranges = _find_ranges(prices, plan.band_parts, rates, is_rate=False)
+    rates: dict[str, _Range] = {}
+    for least, rows in plan.rates_by_least.items():
+        # A rate's range does not depend on `least`, provided that it has a price.
+        rates |= _find_ranges(plan, rows.values(), prices.get_rates(least), {})
+    banded = map(plan.prices.__getitem__, plan.band_parts)
+    ranges = _find_ranges(plan, banded, prices.aggregated, rates)
     # Members that have lost sources must still agree with those that have not. The floor therefore
     # takes only half of the deviation, and applies once however many factors are degraded.
     degraded_bp = max(BAND_FLOOR_BP, min(max_deviation_bp // 2, DEGRADED_FLOOR_MAX_BP))
@@ -54,7 +61,7 @@ def observe_edges(prices: Combination, max_deviation_bp: int) -> dict[str, Sourc
         if seen.price:
             low, high = (ARITHMETIC.scaleb(one, PRICE_DECIMALS) for one in ranges[pair][:2])
             default_bp = degraded_bp if ranges[pair].is_degraded else BAND_FLOOR_BP
-            floor_bp = prices.bounds.get(pair, UNBOUNDED).band_floor or default_bp
+            floor_bp = plan.bounds.get(pair, UNBOUNDED).band_floor or default_bp
             margin = -(-seen.price * floor_bp // 10_000)
             units = (
                 max(min(math.floor(low), seen.price - margin), 1),
@@ -66,29 +73,27 @@ def observe_edges(prices: Combination, max_deviation_bp: int) -> dict[str, Sourc
 
 
 def _find_ranges(
-    prices: Combination, pairs: Iterable[str], rates: Mapping[str, _Range], *, is_rate: bool
+    plan: Plan, rows: Iterable[Row], outcomes: Mapping[str, Aggregate], rates: Mapping[str, _Range]
 ) -> dict[str, _Range]:
-    """Return the ranges of the requested `pairs` with a price, and of those derived from them."""
-    outcomes = prices.rates if is_rate else prices.aggregated
+    """Return the ranges of the `rows` with a price, and of the pairs derived from them."""
     ranges = {}
-    for pair in pairs:
+    for row in rows:
+        pair = row.pair
         outcome = outcomes[pair]
-        bounds = prices.bounds.get(pair, UNBOUNDED)
+        bounds = plan.bounds.get(pair, UNBOUNDED)
         if outcome.price is None:
             continue
         quotes = []
         for name, result in outcome.results.items():
             # Omitting outliers and wide spreads would hide the uncertainty of a crash.
-            if (quote := get_live_quote(result)) and not is_thin(quote, bounds):
-                rate = prices.plan.by_source[name].rates.get(pair)
+            quote = get_live_quote(result)
+            if quote and not is_thin(quote, bounds) and name not in outcome.spares:
+                rate = plan.by_source[name].rates.get(pair)
                 quotes.append((quote, rates[rate] if rate else _EXACT))
-        contract_of = prices.plan.contracts.get(pair, {})
-        listing = prices.list_sources(pair, is_rate=is_rate)
-        origins = {contract_of.get(name, name) for name in listing}
-        has_lost = outcome.live < OUTVOTING <= len(origins)
+        has_lost = outcome.live < OUTVOTING <= row.independent
         is_degraded = has_lost or any(rate.is_degraded for _, rate in quotes)
         ranges[pair] = _Range(*_find_quartiles(outcome.price, quotes), outcome.price, is_degraded)
-    for pair, factors in prices.plan.factors.items():
+    for pair, factors in plan.factors.items():
         if all(part in ranges for part, _ in factors) and (price := outcomes[pair].price):
             lows = {part: ranges[part][:2][is_inverted] for part, is_inverted in factors}
             highs = {part: ranges[part][:2][not is_inverted] for part, is_inverted in factors}

@@ -91,16 +91,6 @@ def is_unlisted(result: QuoteResult | None) -> bool:
     return isinstance(result, SourceError) and result.reason is Reason.UNLISTED
 
 
-def is_dead_market(result: QuoteResult | None) -> bool:
-    """Return whether a source has responded with a market that is too inactive for a price."""
-    return isinstance(result, SourceError) and result.reason in (Reason.STALE, Reason.ILLIQUID)
-
-
-def is_skipped(result: QuoteResult | None) -> bool:
-    """Return whether this node has held back a request to stay within the source's rate limit."""
-    return isinstance(result, SourceError) and result.reason is Reason.RATE_LIMIT
-
-
 def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
     """Return a pair's price, given the price of the source's market for it."""
     if is_inverted:

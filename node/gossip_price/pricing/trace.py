@@ -88,6 +88,6 @@ def _add_step(steps: dict[str, Step], outcome: Combination, pair: str, rate_sour
             step.rates[name] = rate
             if rate not in step.inputs:
                 step.inputs[rate] = _add_step(
-                    steps, outcome, rate, outcome.count_rate_sources(pair)
+                    steps, outcome, rate, outcome.plan.count_rate_sources(pair)
                 )
     return key

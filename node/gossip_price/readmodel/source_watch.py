@@ -36,7 +36,7 @@ class SourceWatch:
         for outcome in outcomes:
             aggregated.update(outcome.aggregated)
             for pair, found in outcome.aggregated.items():
-                for name in list_outliers(found, outcome.bounds.get(pair, UNBOUNDED)):
+                for name in list_outliers(found, outcome.plan.bounds.get(pair, UNBOUNDED)):
                     first, _ = self._outliers.get((name, pair), (round_, round_))
                     self._outliers[name, pair] = min(first, round_), round_
         for (name, pair), (_, last) in tuple(self._outliers.items()):

@@ -14,20 +14,6 @@ from typing import Any, Final
 
 from pydantic import ValidationError
 
-from gossip_price.markets.coverage import (
-    assign_pairs,
-    find_coverage_problem,
-    find_shortage,
-    list_excluded,
-    resolve_derived,
-)
-from gossip_price.markets.price_bounds import (
-    BOUNDED_PAIRS_MAX,
-    BOUNDS_BYTES_MAX,
-    find_bounds_problems,
-    format_bounds,
-)
-from gossip_price.markets.source_warnings import SourceWarnings, find_source_warnings
 from gossip_price.network.document import (
     MEMBER_PAIRS_MAX,
     ZERO_HASH,
@@ -59,7 +45,9 @@ from gossip_price.spec.parts import (
     NodesPart,
     PriceNetwork,
     PricePart,
+    get_name,
 )
+from gossip_price.spec.price_rules import COMPONENTS, check_prices
 from gossip_price.spec.pushers import find_pusher_problems
 from gossip_price.spec.serving import SECRET_NEEDS_MANAGED
 
@@ -82,13 +70,6 @@ class SpecError(ProblemsError):
     """A PriceNetwork is invalid. `problems` lists every error that was found."""
 
 
-def find_unpriced(spec: NetworkSpec) -> list[Problem]:
-    """Return a warning for each pair of a valid spec that all its sources exclude."""
-    pairs = spec.listed_pairs if spec.names_pairs else ()
-    sources = assign_pairs(spec.price.sources, spec.price_bounds)
-    return make_source_problems(list_excluded(pairs, sources, spec.price.derived))
-
-
 def find_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> set[str]:
     """Return the pairs of these epochs that `spec.pairs` lacks, if the spec has that list."""
     if not spec.names_pairs:
@@ -107,34 +88,6 @@ def describe_unlisted(spec: NetworkSpec, epochs: Iterable[Document]) -> str | No
     )
 
 
-def review_sources(spec: NetworkSpec) -> SourceWarnings:
-    """Return the warnings about a valid spec's sources, without asking which pairs they list."""
-    price = spec.price
-    bounds = spec.price_bounds
-    return find_source_warnings(
-        spec.pairs if spec.names_pairs else (),
-        assign_pairs(price.sources, bounds),
-        resolve_derived(price.derived, price.sources),
-        min_sources=price.min_sources,
-        bounds=bounds,
-    )
-
-
-def make_source_problems(messages: Iterable[str]) -> list[Problem]:
-    """Return messages about the sources with the path of their field."""
-    return [Problem("spec.price.sources", None, one, is_sentence=True) for one in messages]
-
-
-def _check_bounds(spec: NetworkSpec) -> list[Problem]:
-    bounds = spec.price_bounds
-    price = spec.price
-    if len(bounds) > BOUNDED_PAIRS_MAX or len(format_bounds(bounds)) > BOUNDS_BYTES_MAX:
-        allowed = f"limits on at most {BOUNDED_PAIRS_MAX} pairs, in {BOUNDS_BYTES_MAX // 1024} KiB"
-        return [Problem("spec.pairs", f"{len(bounds)} pairs with bounds", allowed)]
-    messages = find_bounds_problems(bounds, price.sources, price.min_sources, price.derived)
-    return [Problem("spec.pairs", None, one, is_sentence=True) for one in messages]
-
-
 def check_bands(spec: NetworkSpec) -> list[Problem]:
     """Return the errors in the names of bands, and of edges used as pairs."""
     banded = dict.fromkeys(spec.banded_pairs)
@@ -151,20 +104,6 @@ def check_bands(spec: NetworkSpec) -> list[Problem]:
     return [Problem(path, None, one, is_sentence=True) for path in found for one in found[path]]
 
 
-def _check_sources(pairs: Sequence[str], spec: NetworkSpec) -> list[Problem]:
-    price = spec.price
-    try:
-        derived = resolve_derived(price.derived, price.sources)
-    except ValueError as error:
-        return [Problem("spec.price.derived", None, str(error), is_sentence=True)]
-    bounds = spec.price_bounds
-    sources = assign_pairs(price.sources, bounds)
-    problem = find_coverage_problem(pairs, sources, derived) or find_shortage(
-        pairs, sources, derived, min_sources=price.min_sources, bounds=bounds
-    )
-    return make_source_problems([problem] if problem else [])
-
-
 def parse_network(raw: object) -> PriceNetwork:
     """Validate a decoded PriceNetwork resource. Raises SpecError with every problem."""
     problems: list[Problem] = []
@@ -175,9 +114,7 @@ def parse_network(raw: object) -> PriceNetwork:
         problems += collect_problems(error, PriceNetwork)
     else:
         spec = network.spec
-        # The nodes check the pairs that only a supplied network file names.
-        pairs = spec.listed_pairs if spec.names_pairs else ()
-        problems += _check_sources(pairs, spec)
+        problems += check_prices(spec)
         problems += find_pusher_problems(spec.pushers)
         if spec.backup is not None and spec.postgres.managed is None:
             problems.append(Problem("spec.backup", None, NEEDS_MANAGED, is_sentence=True))
@@ -190,7 +127,6 @@ def parse_network(raw: object) -> PriceNetwork:
             one and one.publish_evidence for one in (spec.ingress, spec.http_route)
         ):
             problems.append(Problem("spec", None, EVIDENCE_NEEDS_MEMBERS, is_sentence=True))
-        problems += _check_bounds(spec)
         problems += check_bands(spec)
     given = raw.get("spec") if isinstance(raw, Mapping) else None
     if isinstance(given, Mapping):
@@ -263,6 +199,7 @@ def _find_contradictions(spec: Mapping[str, Any]) -> list[Problem]:
             )
         names = [source.name for source in price.sources]
         problems += _find_repeated("spec.price.sources", names)
+        problems += _find_repeated(COMPONENTS, list(map(get_name, price.components)))
     if isinstance(pairs := spec.get("pairs"), list | tuple):
         given = [pair.get("name") if isinstance(pair, Mapping) else pair for pair in pairs]
         problems += _find_repeated("spec.pairs", [name for name in given if isinstance(name, str)])

@@ -25,7 +25,7 @@ from pydantic.alias_generators import to_camel
 from pydantic_core import core_schema
 
 from gossip_price.markets.presets import PRESETS
-from gossip_price.markets.price_bounds import BoundsSpec
+from gossip_price.markets.price_bounds import BOUNDED_PAIRS_MAX, BoundsSpec, LimitsSpec
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
 from gossip_price.markets.source_keys import confine_credentials
 from gossip_price.markets.source_mapping import DerivedPairs, SecretKey, SourceValue
@@ -109,21 +109,34 @@ class PairSpec(BoundsSpec):
         return self
 
 
-def _parse_pair(value: object) -> str | PairSpec:
-    if isinstance(value, Mapping | PairSpec):
-        return PairSpec.model_validate(value)
-    return check_pair_name(value)
+class ComponentSpec(LimitsSpec):
+    """A pair name such as USDT-USD, or a mapping with the name and its limits."""
+
+    name: Pair = Field(description="The component or conversion rate, as BASE-QUOTE in upper case.")
 
 
-#: A plain union would report every error once for each alternative.
-PairEntry = Annotated[
-    str | PairSpec,
-    GetPydanticSchema(
+def _allow_name(model: type[LimitsSpec]) -> GetPydanticSchema:
+    """Accept a pair's name in place of `model`. A plain union would report every error twice."""
+
+    def parse(value: object) -> str | LimitsSpec:
+        if isinstance(value, Mapping | model):
+            return model.model_validate(value)
+        return check_pair_name(value)
+
+    return GetPydanticSchema(
         lambda _, handler: core_schema.no_info_plain_validator_function(
-            _parse_pair, json_schema_input_schema=handler(PairSpec)
+            parse, json_schema_input_schema=handler(model)
         )
-    ),
-]
+    )
+
+
+PairEntry = Annotated[str | PairSpec, _allow_name(PairSpec)]
+ComponentEntry = Annotated[str | ComponentSpec, _allow_name(ComponentSpec)]
+
+
+def get_name(entry: str | PairSpec | ComponentSpec) -> str:
+    """Return the pair of an entry of `pairs` or `price.components`."""
+    return entry if isinstance(entry, str) else entry.name
 
 
 class ProxyPart(Part):
@@ -181,12 +194,21 @@ class PricePart(Part):
         default=1,
         description="Number of sources that must give a usable price before a node reports its own"
         " price for a pair. 1 counts as unset: a pair then needs two agreeing quotes, unless it has"
-        " only one source.",
+        " only one source. It does not apply to a conversion rate, or to a component whose only"
+        " source is one contract.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,
         description="Pairs that are computed from other pairs instead of fetched, such as"
         " `ETH-BTC: [ETH-USD, BTC-USD]` or `USD-ETH: [ETH-USD]`.",
+    )
+    components: Annotated[
+        tuple[ComponentEntry, ...], Listed, Field(max_length=BOUNDED_PAIRS_MAX)
+    ] = Field(
+        default=(),
+        description="Sources and limits of the components of derived pairs, and of conversion"
+        " rates, that are not in `pairs`. They are not published. An entry has the form of one in"
+        " `pairs`, without `band`.",
     )
     weights: Weights = Field(
         default=Weights.EQUAL,
@@ -488,7 +510,7 @@ class NetworkSpec(Part):
     @property
     def listed_pairs(self) -> tuple[str, ...]:
         """The names in `pairs`, which exclude the edges of bands."""
-        return tuple(entry if isinstance(entry, str) else entry.name for entry in self.pair_entries)
+        return tuple(map(get_name, self.pair_entries))
 
     @property
     def names_pairs(self) -> bool:
@@ -524,11 +546,11 @@ class NetworkSpec(Part):
 
     @property
     def price_bounds(self) -> dict[str, PriceBounds]:
-        """The bounds of the pairs that have any."""
+        """The bounds of the pairs, components and conversion rates that have any."""
         return {
             entry.name: entry.bounds
-            for entry in self.pair_entries
-            if isinstance(entry, PairSpec) and entry.bounds != UNBOUNDED
+            for entry in (*self.price.components, *self.pair_entries)
+            if not isinstance(entry, str) and entry.bounds != UNBOUNDED
         }
 
 

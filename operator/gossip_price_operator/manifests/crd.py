@@ -38,7 +38,11 @@ _INT_OR_STRING: Final = "x-kubernetes-int-or-string"
 _ANY_FIELDS: Final = "x-kubernetes-preserve-unknown-fields"
 _LIST_MAPS: Final[Mapping[str, str]] = {"keys.existing": "node", "pushers": "name"}
 #: Lists whose entries are names or mappings. CEL rules reach them only through `dyn(self)`.
-_ENTRY_SCHEMAS: Final = {"pairs": make_pair_entry, "price.sources": make_source_entry}
+_ENTRY_SCHEMAS: Final = {
+    "pairs": make_pair_entry,
+    "price.components": make_pair_entry,
+    "price.sources": make_source_entry,
+}
 #: Mappings that take exactly one of their fields.
 _ONE_FIELD: Final = (
     "price.sources[].headers{}",

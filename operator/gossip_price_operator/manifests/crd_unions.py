@@ -23,12 +23,13 @@ _COUNTED: Final = ("minPrice", "maxPrice", "decimals")
 
 
 def make_pair_entry(mapping: Schema) -> Schema:
-    """Return the schema of a pair, given the schema of its mapping form."""
+    """Return the schema of a pair or component, given the schema of its mapping form."""
     # Unknown fields of an untyped value are preserved, so they are detected by counting.
+    counted = [name for name in _COUNTED if name in mapping["properties"]]
     field_sets: list[Schema] = [
         {"required": ["name", *fields], "maxProperties": count + 1}
-        for count in range(len(_COUNTED) + 1)
-        for fields in combinations(_COUNTED, count)
+        for count in range(len(counted) + 1)
+        for fields in combinations(counted, count)
     ]
     field_sets += (
         {"required": [name]} for name in mapping["properties"] if name not in ("name", *_COUNTED)

@@ -7,12 +7,12 @@ node that has the pair without its rules can sign another token's price, or one 
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
-from gossip_price.markets.coverage import assign_pairs, resolve_derived
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_bounds import (
     BOUNDED_PAIRS_MAX,
     BOUNDS_BYTES_MAX,
@@ -27,7 +27,7 @@ from gossip_price.markets.source_mapping import (
     parse_sources,
 )
 from gossip_price.markets.sources import Source
-from gossip_price.spec.parts import NetworkSpec, PairSpec
+from gossip_price.spec.parts import NetworkSpec, PairSpec, get_name
 from gossip_price_operator.model.values import Pricing
 
 #: A source's fields that have entries for individual pairs or symbols.
@@ -44,55 +44,48 @@ class _Quote(NamedTuple):
 
 
 class _Rules:
-    """A node's parsed `Pricing`. Raises ValueError or TypeError if it is malformed."""
+    """A node's `Pricing` for these pairs. Raises ValueError or TypeError if it is malformed."""
 
-    def __init__(self, pricing: Pricing) -> None:
+    def __init__(self, pricing: Pricing, pairs: Collection[str]) -> None:
         variables = dict(pricing)
-        self.bounds = parse_bounds(variables.pop("GP_PRICE_BOUNDS", "{}"))
+        bounds = parse_bounds(variables.pop("GP_PRICE_BOUNDS", "{}"))
         sources = parse_sources(variables.pop("GP_SOURCES", ""))
-        self.derived = resolve_derived(dict(json.loads(variables.pop("GP_DERIVED", "{}"))), sources)
+        derived = dict(json.loads(variables.pop("GP_DERIVED", "{}")))
         #: The variables that apply to all pairs alike.
         self.general = variables
-        # A preset with assigned pairs would be formatted as a custom source, and so look changed.
-        common = {one.name: format_source(one) | _BY_PAIR for one in sources}
-        assigned = assign_pairs(sources, self.bounds)
-        self._sources = {one.name: (one, common[one.name]) for one in assigned}
-
-    def list_inputs(self, pairs: Iterable[str], *, rates: bool = True) -> set[str]:
-        """Return the pairs with all their components and, if `rates`, their conversion rates."""
-        found: set[str] = set()
-        pending = list(pairs)
-        while pending:
-            if (pair := pending.pop()) not in found:
-                found.add(pair)
-                pending += self.derived.get(pair, ())
-                pending += (
-                    one.rate for one in self.find_quotes(pair).values() if rates and one.rate
-                )
-        return found
-
-    def find_quotes(self, pair: str) -> dict[str, _Quote]:
-        """Return how each source that is asked for the pair finds its quote, by source name."""
-        quotes = {}
-        for name, (source, common) in self._sources.items():
-            if pair not in self.derived and not source.reserve([pair]).find_exclusion(pair):
+        min_sources = int(variables.get("GP_MINSOURCES", 1))
+        self.plan = Plan(sorted(pairs), sources, derived, min_sources, bounds)
+        self._quotes: dict[str, dict[str, _Quote]] = {}
+        for source in sources:
+            common = format_source(source) | _BY_PAIR
+            for pair in self.plan.by_source[source.name].requested:
                 market = source.find_market(pair).fill_element("{pair}")
                 chain = source.chain
                 contract = chain and (chain.id, chain.max_block_age, chain.find_market(market))
-                quotes[name] = _Quote(common, market, contract, source.find_rate(pair))
-        return quotes
+                quote = _Quote(common, market, contract, source.find_rate(pair))
+                self._quotes.setdefault(pair, {})[source.name] = quote
+
+    def find_quotes(self, pair: str) -> dict[str, _Quote]:
+        """Return how each source that is asked for the pair finds its quote, by source name."""
+        return self._quotes.get(pair, {})
 
     def describe(self, pair: str) -> object:
         """Return everything that decides the pair's price."""
+        plan = self.plan
         return self.general, {
-            one: (self.bounds.get(one), self.derived.get(one), self.find_quotes(one))
-            for one in self.list_inputs([pair])
+            one: (
+                plan.bounds.get(one),
+                plan.derived.get(one),
+                self.find_quotes(one),
+                row.needed if (row := plan.find_row(one)) else None,
+            )
+            for one in plan.list_inputs(pair)
         }
 
 
-def _parse(pricing: Pricing) -> _Rules | None:
+def _parse(pricing: Pricing, pairs: Collection[str]) -> _Rules | None:
     try:
-        return _Rules(pricing)
+        return _Rules(pricing, pairs)
     except (ValueError, TypeError):  # of format 1, or changed by another client
         return None
 
@@ -115,14 +108,16 @@ def list_source_hosts(pricing: Pricing) -> set[str]:
 
 
 def list_restricted(pricing: Pricing, pairs: Collection[str]) -> list[str]:
-    """Return those of the pairs that have limits, or that `keep_rules` left without a source."""
-    rules = _parse(pricing) if pairs else None
+    """Return the pairs with limits, also on a component, or that `keep_rules` left no source."""
+    rules = _parse(pricing, pairs) if pairs else None
     if rules is None:
         return []
+    plan = rules.plan
     return [
         pair
         for pair in pairs
-        if pair in rules.bounds or not (pair in rules.derived or rules.find_quotes(pair))
+        if not plan.list_components(pair).isdisjoint(plan.bounds)
+        or not (pair in plan.derived or rules.find_quotes(pair))
     ]
 
 
@@ -130,7 +125,7 @@ def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> l
     """Return those of the pairs whose rules differ, or cannot be compared."""
     if not pairs or running == wanted:
         return []
-    old, new = _parse(running), _parse(wanted)
+    old, new = _parse(running, pairs), _parse(wanted, pairs)
     return [
         pair for pair in pairs if not (old and new and old.describe(pair) == new.describe(pair))
     ]
@@ -150,20 +145,24 @@ def keep_rules(
     before excludes them, so they can lose their last prices but never get a wrong one. The result
     stays the same once `running` is itself the result.
     """
-    old, new = _parse(running), _parse(wanted)
-    if old is None or new is None:
+    old, new, later = _parse(running, removed), _parse(wanted, removed), _parse(wanted, staying)
+    if old is None or new is None or later is None:
         return spec
-    inputs = old.list_inputs(removed, rates=False)
+    inputs = set().union(*map(old.plan.list_components, removed))
+    # The others are needed with their new rules.
+    own = inputs.difference(*map(later.plan.list_inputs, staying))
     price = spec.price
-    own = inputs - new.list_inputs(staying)  # the others are needed with their new rules
     derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
-    derived |= {pair: tuple(old.derived[pair]) for pair in sorted(own & old.derived.keys())}
+    derived |= {pair: tuple(old.plan.derived[pair]) for pair in sorted(own & {*old.plan.derived})}
+    components = tuple(entry for entry in price.components if get_name(entry) not in own)
+    price = price.model_copy(update={"derived": derived, "components": components})
+    bounded = spec.model_copy(update={"price": price}).price_bounds
     entries = list(spec.pair_entries)
     excluded: dict[str, list[str]] = {source.name: [] for source in price.sources}
-    for pair in sorted(inputs - {*staying} - new.bounds.keys()):
+    for pair in sorted(inputs - {*staying} - bounded.keys()):
         same = _list_same_sources(old, new, pair)
-        if bounds := old.bounds.get(pair):
-            if any(find_bounds_problems({pair: bounds}, price.sources, price.min_sources, derived)):
+        if bounds := old.plan.bounds.get(pair):
+            if any(find_bounds_problems({pair: bounds}, price.sources, derived)):
                 bounds = bounds.price_only
                 same = []
             entries.append(PairSpec.model_construct(name=pair, **bounds._asdict()))
@@ -174,7 +173,7 @@ def keep_rules(
         replace(one, exclude=tuple(dict.fromkeys((*one.exclude, *excluded[one.name]))))
         for one in price.sources
     )
-    price = price.model_copy(update={"sources": sources, "derived": derived})
+    price = price.model_copy(update={"sources": sources})
     kept = spec.model_copy(update={"price": price, "pair_entries": tuple(entries)})
     fits = (
         all(len(one.exclude) <= EXCLUSIONS_MAX for one in sources)
@@ -186,11 +185,16 @@ def keep_rules(
 
 
 def _list_same_sources(old: _Rules, new: _Rules, pair: str) -> list[str]:
-    """Return the sources whose quotes of the pair mean and count the same under both rules."""
+    """Return the sources whose quotes of the pair mean and count the same under both rules.
+
+    Excluding the others can lower what the pair needs, so there are none unless they are enough.
+    """
     after = new.find_quotes(pair)
-    return [
+    same = [
         name
         for name, quote in old.find_quotes(pair).items()
         if (old.general, quote) == (new.general, after.get(name))
         and (not quote.rate or old.describe(quote.rate) == new.describe(quote.rate))
     ]
+    row = old.plan.find_row(pair)
+    return same if row and not row.must_name and row.count_quotes(same) >= row.needed else []

@@ -13,8 +13,8 @@ from gossip_price.markets.source_keys import list_refusals
 from gossip_price.network.document import MEMBERS_MAX
 from gossip_price.parsing.problems import Problem
 from gossip_price.spec.ca import CaKind
-from gossip_price.spec.parse import make_source_problems
 from gossip_price.spec.parts import BOOTSTRAPS_MAX, PriceNetwork, PricePart
+from gossip_price.spec.price_rules import make_source_problems
 from gossip_price.spec.source_secrets import list_secrets
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.cluster.gather import Gathered

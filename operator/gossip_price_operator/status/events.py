@@ -20,12 +20,15 @@ from gossip_price.spec.deprecations import find_deprecations
 from gossip_price.spec.parse import (
     SpecError,
     describe_unlisted,
-    find_unpriced,
-    make_source_problems,
     parse_network,
-    review_sources,
 )
 from gossip_price.spec.parts import NetworkSpec
+from gossip_price.spec.price_rules import (
+    find_unpriced,
+    find_unused_components,
+    make_source_problems,
+    review_sources,
+)
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import format_time
 from gossip_price_operator.model.values import ROLLOUT_STOPPED, RULES_PENDING, Manifest, Plan
@@ -279,6 +282,7 @@ def _warn_about_spec(resource: Manifest) -> Iterator[_EventData]:
             yield _EventData(reason, str(warning), since, at, is_warning=True)
     for reason, warnings in (
         ("PairExcluded", find_unpriced(spec)),
+        ("ComponentUnused", find_unused_components(spec)),
         ("SourcesNotIndependent", dependent),
         ("MaxDeviationHigh", find_deviation_warnings(spec.price.max_deviation)),
     ):

@@ -12,10 +12,9 @@ from decimal import Decimal
 from functools import cache
 
 from gossip_price.config.settings import load_source_settings
-from gossip_price.markets.coverage import assign_pairs, resolve_derived
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_bounds import find_bounds_problems
-from gossip_price.pricing.combining import Combination
-from gossip_price.pricing.plan import Plan
+from gossip_price.pricing.combining import Combination, explain_unavailable
 from gossip_price.pricing.quotes import Quote, SourceError
 from gossip_price.pricing.reasons import Reason
 from gossip_price.spec.node_settings import PRICING
@@ -65,18 +64,14 @@ def _quote(source, pair):
 def _observe(variables, pairs):
     settings = load_source_settings(dict(variables))
     bounds = settings.price_bounds or {}
-    assert not [
-        *find_bounds_problems(bounds, settings.sources, settings.min_sources, settings.derived)
-    ]
-    sources = assign_pairs(settings.sources, bounds)
-    plan = Plan(pairs, sources, resolve_derived(settings.derived, sources))
-    results = {
-        one.name: {**planned.unavailable, **{pair: _quote(one, pair) for pair in planned.requested}}
-        for one, planned in zip(sources, plan.by_source.values(), strict=True)
-    }
-    outcome = Combination(
-        plan, results, settings.min_sources, bounds, is_weighted=False, has_quoted=lambda *_: True
-    )
+    assert not [*find_bounds_problems(bounds, settings.sources, settings.derived)]
+    plan = Plan(pairs, settings.sources, settings.derived, settings.min_sources, bounds)
+    results = explain_unavailable(plan)
+    for one in plan.sources:
+        results[one.name] |= {
+            pair: _quote(one, pair) for pair in plan.by_source[one.name].requested
+        }
+    outcome = Combination(plan, results, is_weighted=False)
     return {pair: outcome.find(pair) for pair in plan.pairs}
 
 

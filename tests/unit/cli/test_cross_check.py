@@ -87,7 +87,7 @@ def test_pair_with_fewer_sources_than_the_minimum_fails(
     monkeypatch.setenv("GP_SOURCES", '["coinbase", {"name": "kraken", "exclude": ["ABC"]}]')
     monkeypatch.setenv("GP_MINSOURCES", "2")
     assert run(["sources", "--cross-check", "--pair", "ABC-USD"]) == 1
-    assert "only 1 of the configured sources" in capsys.readouterr().out
+    assert "the configured sources give no price: 1 of 2 required" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

@@ -115,7 +115,7 @@ def test_stale_price_is_shown_with_its_age(
     servers.name(a=PRICED, b=two_hours)
     assert run(["sources"]) == 1
     row = capsys.readouterr().out.splitlines()[3]
-    assert row.split()[:4] == ["b", "ETH-USD", "2999", "-0.05%"]
+    assert row.split()[:4] == ["b", "ETH-USD", "2999", "-0.03%"]
     assert row.endswith("ms  stale: the response is 7200 s old by its Date or Age header")
 
 
@@ -216,7 +216,7 @@ def test_pair_that_lacks_a_second_quote_is_shown_with_the_correction(servers, ca
     assert run(["sources"]) == 1
     first = capsys.readouterr().out.splitlines()[0]
     assert first.startswith("ETH-USD  NO PRICE: http_4xx: 1 of 2 required sources")
-    assert first.endswith("set `sources: [a]` on the pair or `exclude: [ETH-USD]` on the others")
+    assert first.endswith("from a, b, and write `{name: ETH-USD, sources: [...]}` in spec.pairs")
 
 
 @pytest.mark.parametrize(

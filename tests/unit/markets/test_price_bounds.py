@@ -126,7 +126,7 @@ async def test_out_of_bounds_source_neither_vetoes_a_valid_one_nor_stops_its_ret
 
 
 async def test_bounds_apply_after_conversion_and_to_the_rate(server):
-    rate = serve(server, "rate", {"USDT-USD": 0.5})
+    rate = serve(server, "rate", {"USDT-USD": 0.5}, exclude=("ETH",))
     tether = serve(server, "tether", {"ETH-USDT": 6000}, quotes=(("USD", "USDT"),))
     seen, _, _ = await observe(rate, tether, bounds=BOUNDS)
     assert seen.price == 3000 * ONE

@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from gossip_price.spec.parse import load_yaml, make_resource, parse_network, review_sources
+from gossip_price.spec.parse import load_yaml, make_resource, parse_network
+from gossip_price.spec.price_rules import review_sources
 from gossip_price_operator.status.events import make_events
 from support.manual import DOCS
 from support.sources.exchanges import Exchanges
@@ -110,7 +111,7 @@ async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monke
         ({"name": "VAULT-ETH", "minSources": 1}, False),
         ({"name": "VAULT-ETH", "minSources": 2}, False),
         ("VAULT-ETH", True),
-        ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, True),
+        ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, False),
     ],
 )
 def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_warned):
@@ -125,4 +126,4 @@ def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_war
     assert ["rpc and spare have the same provider" in one for one in dependent] == [
         True
     ] * is_warned
-    assert not fragile
+    assert len(fragile) == ("sources" in pair)  # only two sources

@@ -138,15 +138,6 @@ async def test_pair_that_the_manifest_forgot_is_observed_once_it_is_listed(membe
     assert await member.observe(START + 75) == [1, 1]
 
 
-async def test_new_settings_remember_which_sources_have_quoted(member):
-    member.start()
-    member.write("new", PAIRS)
-    member.chain = BOTH
-    assert await member.observe(START + 60) == [2, 2]
-    old, new = member.sources
-    assert new.history is old.history
-
-
 async def test_unchanged_sources_keep_their_state(member):
     member.start()
     member.write(pairs=PAIRS, api={"rateLimit": 7})

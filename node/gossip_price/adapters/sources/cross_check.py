@@ -55,9 +55,9 @@ def admit_references(bounds: Mapping[str, PriceBounds]) -> dict[str, PriceBounds
 
 
 def compare(
-    pair: str, answers: Iterable[SourceAnswer], configured: Collection[str], needed: int = 1
+    pair: str, answers: Iterable[SourceAnswer], configured: Collection[str], failure: str = ""
 ) -> Comparison:
-    """Compare all sources' prices for `pair`, of which `configured` sources must supply `needed`.
+    """Compare all sources' prices for `pair`. `failure` is why the `configured` ones give none.
 
     Other sources are only references: they may fail, and a minority of them may deviate.
     """
@@ -76,7 +76,6 @@ def compare(
         and one.source not in prices
         and one.reason is not Reason.UNLISTED
     ]
-    supplied = len(prices.keys() & set(configured))
     problem = ""
     has_majority = 2 * len(far) < len(prices)
     if far and (set(far) & set(configured) or not has_majority):
@@ -86,13 +85,10 @@ def compare(
         )
     elif failed:
         problem = f"{', '.join(failed)}: no usable price"
-    elif not supplied:
+    elif prices.keys().isdisjoint(configured):
         problem = "no configured source provides this pair"
-    elif supplied < needed:
-        problem = (
-            f"only {supplied} of the configured sources can provide this pair, but it needs"
-            f" {needed}; add a source that lists it"
-        )
+    elif failure:
+        problem = f"the configured sources give no price: {failure}"
     elif len(prices) == 1:
         problem = _UNCONFIRMED
     return Comparison(pair, len(prices), far, problem)

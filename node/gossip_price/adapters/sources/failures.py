@@ -92,16 +92,17 @@ class Failures:
                 described[name] = f"{pair}: {state.errors[pair]}"
         return described
 
-    def count_expected(self, outcome: Aggregate) -> int:
-        """Count the sources that have or had a market for a pair, unless they fail for all."""
-        return sum(
-            name in outcome.seen.sources
+    def list_expected(self, outcome: Aggregate) -> list[str]:
+        """Return the sources that have or had a market for a pair, unless they fail for all."""
+        return [
+            name
+            for name, result in outcome.results.items()
+            if name in outcome.seen.sources
             or (
                 not self._states[name].failing_since_ms
                 and (not _lacks_market(result) or outcome.seen.pair in self._states[name].served)
             )
-            for name, result in outcome.results.items()
-        )
+        ]
 
     def record(
         self, results_by_pair: Mapping[str, QuoteResults], flawless: Collection[str] = ()

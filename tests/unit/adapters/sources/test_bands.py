@@ -11,6 +11,7 @@ from decimal import Decimal
 import pytest
 
 from gossip_price.core.observations import compute_price
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_bounds import (
     find_bounds_problems,
     format_bounds,
@@ -23,7 +24,6 @@ from gossip_price.markets.sources import Source
 from gossip_price.network.bands import name_edges
 from gossip_price.pricing.band import observe_edges
 from gossip_price.pricing.combining import Combination
-from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import Quote
 from gossip_price.proofs.types import PRICE_MAX
 from support.sources.canned_server import CannedServer, ManualClock, make_response
@@ -280,11 +280,11 @@ async def test_delisting_after_a_wide_or_dead_market_does_not_leave_the_rate_to_
     await observer.aclose()
 
 
-async def test_source_raises_the_floor_only_if_it_lists_the_pair_or_once_did(server):
+async def test_source_raises_the_floor_whenever_it_lacks_the_pair(server):
     both = {PAIR: 1, "BTC-USD": 1}
     other = {"BTC-USD": 1}
     observer = make_observer(*(serve(server, name, both) for name in "abc"))
-    for markets, floor_bp in ((other, 5), (both, 5), (other, 50)):
+    for markets, floor_bp in ((other, 50), (both, 5), (other, 50)):
         serve(server, "c", markets)
         seen = await observer.observe((*BANDED, "BTC-USD"), 20)
         assert seen[1].price == ONE - floor_bp * 10**14
@@ -293,10 +293,9 @@ async def test_source_raises_the_floor_only_if_it_lists_the_pair_or_once_did(ser
 
 def find_edges(quotes: list[Quote], bounds: PriceBounds, *, is_weighted: bool = False) -> tuple:
     results = {str(place): {PAIR: one} for place, one in enumerate(quotes)}
-    plan = Plan(BANDED, [Source(name, f"http://localhost/{name}", ("p",)) for name in results], {})
-    prices = Combination(
-        plan, results, 1, {PAIR: bounds}, is_weighted=is_weighted, has_quoted=lambda *_: False
-    )
+    sources = [Source(name, f"http://localhost/{name}", ("p",)) for name in results]
+    plan = Plan(BANDED, sources, {}, 1, {PAIR: bounds})
+    prices = Combination(plan, results, is_weighted=is_weighted)
     low, high = observe_edges(prices, 100).values()
     return low.price, prices.aggregated[PAIR].seen.price, high.price
 
@@ -345,6 +344,6 @@ def test_floor_is_a_new_setting_that_derived_pairs_take():
     assert format_bounds(bounds) == '{"USD-ETH": {"bandFloor": "0.25%"}}'
     assert list_quote_limits(bounds["USD-ETH"]) == ["bandFloor"]
     assert bounds["USD-ETH"].price_only == PriceBounds(band_floor=25)
-    assert not list(find_bounds_problems(bounds, (), 1, {"USD-ETH": [PAIR]}))
+    assert not list(find_bounds_problems(bounds, (), {"USD-ETH": [PAIR]}))
     with pytest.raises(ValueError, match=r"bandFloor.*0\.01% to 100%"):
         parse_bounds({PAIR: {"bandFloor": 0}})

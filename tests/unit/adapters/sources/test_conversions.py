@@ -14,7 +14,8 @@ from gossip_price.markets.coverage import find_coverage_problem
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.markets.sources import Source
-from gossip_price.spec.parse import make_resource, parse_network, review_sources
+from gossip_price.spec.parse import make_resource, parse_network
+from gossip_price.spec.price_rules import review_sources
 from support.sources.canned_server import CannedServer, make_response
 from support.sources.price_observer import NOW_S, ONE, at, make_observer, observe_all
 
@@ -103,7 +104,8 @@ async def test_quotes_without_a_conversion_rate_are_rejected(
         ([0.9899, 1, None], 1, {}, None),
         ([0.85, 1, 1], 2, {}, 3_000),
         ([1, 1, None], 2, {}, 3_000),
-        ([1, "", ""], 2, {}, 3_000),
+        ([1, "", ""], 2, {}, None),
+        ([1, "", ""], 2, {"USDT-USD": {"sources": ["usd0"]}}, 3_000),
         ([1, "", None], 2, {}, None),
         ([1, None, None], 1, {}, None),
         ([1, None, None], 2, {"ETH-USD": {"minSources": 1}}, 3_000),
@@ -141,7 +143,7 @@ async def test_one_source_cannot_set_a_conversion_rate(
     warning = f"only usd0 lists the conversion rate {market}, so it controls every converted price"
     assert [one.partition(";")[0] for one in observer.warnings if one.startswith("only")] == [
         warning
-    ] * (rates[1:] == ["", ""])
+    ] * bool(rates[1:] == ["", ""] and converted)
 
 
 async def test_source_that_delists_the_rate_does_not_leave_it_to_the_other(server) -> None:
@@ -177,7 +179,8 @@ async def test_derived_pair_counts_the_sources_of_its_weakest_component(server) 
     sources = [quote(server, name, {"ETH-USD": 3_000}) for name in "ab"]
     sources.append(quote(server, "c", TRUTH))
     derived = {"ETH-BTC": ["ETH-USD", "BTC-USD"]}
-    prices, _, _ = await observe_all(*sources, pairs=["ETH-BTC"], derived=derived)
+    bounds = parse_bounds({"BTC-USD": {"sources": ["c"]}})
+    prices, _, _ = await observe_all(*sources, pairs=["ETH-BTC"], derived=derived, bounds=bounds)
     assert prices["ETH-BTC"].sources == ("c",)
 
 
@@ -302,7 +305,8 @@ async def test_conversion_rate_can_be_a_derived_pair(server: CannedServer) -> No
     euros = quote(server, "euros", {"EUR-USD": 1.25, "USDT-EUR": 0.8})
     other = quote(server, "other", {"ETH-USDT": 3_000}, quotes={"USD": "USDT"})
     derived = {"USDT-USD": ["USDT-EUR", "EUR-USD"]}
-    prices, _, answers = await observe_all(euros, other, pairs=["ETH-USD"], derived=derived)
+    sources = replace(euros, exclude=("ETH",)), replace(other, exclude=("EUR",))
+    prices, _, answers = await observe_all(*sources, pairs=["ETH-USD"], derived=derived)
     assert prices["ETH-USD"].price == 3_000 * ONE
     assert answers["other", "ok"] == 1
 
@@ -366,6 +370,6 @@ def test_invalid_derivations_are_rejected(derived: dict[str, list[str]], message
 async def test_two_rate_quotes_must_agree(server, rate, limits, expected) -> None:
     sources = [quote(server, name, {"USDT-USD": one}) for name, one in (("a", rate), ("b", 1))]
     sources.append(quote(server, "c", {"ETH-USDT": 1_000}, quotes={"USD": "USDT"}))
-    bounds = parse_bounds({"USDT-USD": limits})
+    bounds = parse_bounds({"USDT-USD": limits, "ETH-USD": {"sources": ["c"]}})
     prices, _, _ = await observe_all(*sources, pairs=["ETH-USD"], bounds=bounds)
     assert prices["ETH-USD"].price == expected * ONE

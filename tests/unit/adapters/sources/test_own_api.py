@@ -7,7 +7,8 @@ import re
 import pytest
 import yaml
 
-from gossip_price.spec.parse import SpecError, make_resource, parse_network, review_sources
+from gossip_price.spec.parse import SpecError, make_resource, parse_network
+from gossip_price.spec.price_rules import review_sources
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S, ONE
 

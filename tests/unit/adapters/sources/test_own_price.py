@@ -12,11 +12,11 @@ import yaml
 
 from gossip_price.adapters.sources.response import ParsedResponse
 from gossip_price.cli import run
-from gossip_price.markets.coverage import assign_pairs
+from gossip_price.markets.plan import Plan
 from gossip_price.markets.sources import Reading
-from gossip_price.pricing.plan import Plan
 from gossip_price.pricing.quotes import SourceError
-from gossip_price.spec.parse import make_resource, parse_network, review_sources
+from gossip_price.spec.parse import make_resource, parse_network
+from gossip_price.spec.price_rules import review_sources
 from gossip_price_operator.status.events import make_events
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import ONE
@@ -40,8 +40,8 @@ def parse(*arguments):
 
 
 def list_served(spec, pairs=None):
-    sources = assign_pairs(spec.price.sources, spec.price_bounds)
-    return " ".join(Plan(pairs or spec.pairs, sources, {}).by_source["api"].requested)
+    plan = Plan(pairs or spec.pairs, spec.price.sources, {}, bounds=spec.price_bounds)
+    return " ".join(plan.by_source["api"].requested)
 
 
 def list_corrections(warning):

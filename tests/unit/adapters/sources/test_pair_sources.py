@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from gossip_price.config.price_source import make_price_source
 from gossip_price.config.settings import SettingsError, load_source_settings
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import make_bounds_variables
+from gossip_price.markets.source_warnings import find_source_warnings
 from gossip_price.spec.node_settings import make_price_variables
 from gossip_price.spec.parse import SpecError, make_resource, parse_network
 from support.sources.exchanges import Exchanges
@@ -74,11 +77,13 @@ def test_invalid_list_is_refused(limits, message):
         parse_network(make_resource({"pairs": [{"name": "ETH-USD"} | limits], "price": price}))
 
 
-def test_standalone_node_refuses_a_short_list():
-    variables = {
-        "GP_SOURCES": "kraken,gemini",
-        "GP_MINSOURCES": "2",
-        "GP_PRICE_BOUNDS": '{"ETH-USD": {"sources": ["kraken"]}}',
-    }
+def test_standalone_node_refuses_only_a_list_that_is_short_of_its_own_minimum():
+    def start(**limits):
+        bounds = json.dumps({"ETH-USD": {"sources": ["kraken"], **limits}})
+        variables = {"GP_SOURCES": "kraken,gemini", "GP_MINSOURCES": "2", "GP_PRICE_BOUNDS": bounds}
+        return make_price_source(load_source_settings(variables), ["ETH-USD"])
+
+    (warning,) = find_source_warnings(start().plan).fragile
+    assert warning.startswith("ETH-USD: no price, because the pair needs 2 sources and has 1;")
     with pytest.raises(SettingsError, match="names only 1"):
-        make_price_source(load_source_settings(variables), ["ETH-USD"])
+        start(minSources=2)

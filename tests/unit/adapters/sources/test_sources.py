@@ -659,7 +659,7 @@ def trade(server: CannedServer, name: str, price: str, volume: str) -> Source:
         # If all quotes are outliers, none has a weight.
         ([("2000", "1"), ("2500", "9"), ("3500", "1"), ("4000", "1")], 3_000, 3_000),
         # A price with zero 24-hour volume is stale.
-        ([("3000", "0"), ("3010", "5"), ("3020", "0.0")], 3_010, 3_010),
+        ([("3000", "0"), ("3010", "5"), ("3010", "1"), ("3020", "0.0")], 3_010, 3_010),
     ],
 )
 async def test_median_is_weighted_by_volume_when_configured(

@@ -175,7 +175,7 @@ async def test_a_streamed_price_in_tether_is_converted() -> None:
     async with open_venue() as venue:
         venue.source = replace(venue.source, quotes=(("USD", "USDT"),))
         rates = venue.http.serve("/rates", make_response('{"USDT-USD": 0.9}'))
-        venue.start(Source("rates", rates, ("{pair}",)))
+        venue.start(Source("rates", rates, ("{pair}",), exclude=("ETH",)))
         await venue.connect(pairs)
         await venue.tick("ETH-USDT", price=1000)
         assert await venue.observe(pairs) == [900, 1000]

@@ -51,7 +51,8 @@ def test_every_field_is_described_and_typed() -> None:
     for path, schema in walk(SCHEMA):
         if path != "metadata" and path and not KUBERNETES_TYPES.search(path):
             assert schema.get("description"), path
-        if not path.endswith(("spec.pairs[]", "spec.price.sources[]", ".cpu")):  # union types
+        unions = ("spec.pairs[]", "spec.price.components[]", "spec.price.sources[]", ".cpu")
+        if not path.endswith(unions):
             assert "type" in schema or schema.get("x-kubernetes-int-or-string"), path
         if schema.get("type") == "object":
             assert path == "metadata" or {

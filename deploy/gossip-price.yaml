@@ -148,8 +148,8 @@ spec:
                     sources:
                       type: array
                       description: Names of the sources in `price.sources` that are asked for this pair.
-                        Defaults to all that may have it. A pair with a contract and another source must
-                        name them, unless it is a redemption rate.
+                        Defaults to all that the manifest lets it ask. The list must have at least `minSources`
+                        names.
                       minItems: 1
                       maxItems: 32
                       items:
@@ -1044,8 +1044,7 @@ spec:
                     type: integer
                     description: 'Number of sources that must give a usable price before a node reports
                       its own price for a pair. 1 counts as unset: a pair then needs two agreeing quotes,
-                      unless it has only one source. It does not apply to a conversion rate, or to a component
-                      whose only source is one contract.'
+                      unless it has only one source.'
                     minimum: 1
                     maximum: 32
                     default: 1
@@ -1107,8 +1106,8 @@ spec:
                         sources:
                           type: array
                           description: Names of the sources in `price.sources` that are asked for this
-                            pair. Defaults to all that may have it. A pair with a contract and another
-                            source must name them, unless it is a redemption rate.
+                            pair. Defaults to all that the manifest lets it ask. The list must have at
+                            least `minSources` names.
                           minItems: 1
                           maxItems: 32
                           items:

@@ -19,19 +19,12 @@ LIVE = ("right", "wrong")
 
 def check_outages(case):
     """Assert when a pair with failing exchanges has a price, and yield the kind of each round."""
-    past = {name: set() for name in case.exchanges}
+    sources = case.exchanges
     for seen in case.observe():
-        for name, state in seen.states.items():
-            past[name].add(state)
-        sources = [
-            name
-            for name, states in past.items()
-            if states.intersection(LIVE) or states.isdisjoint(("stale", "unlisted"))
-        ]
         right, wrong = (list(seen.states.values()).count(state) for state in LIVE)
         if right + wrong == 1 and len(sources) > 1:
             assert seen.verdict == "absent"
-            assert "exclude: [ACME-USD]" in seen.explanation
+            assert "{name: ACME-USD, sources: [...]}" in seen.explanation
             yield "one quote of several sources"
         elif right == wrong:
             assert seen.verdict == "absent"

@@ -53,8 +53,7 @@ class LimitsSpec(Part):
     sources: _SourceNames | None = Field(
         default=None,
         description="Names of the sources in `price.sources` that are asked for this pair. Defaults"
-        " to all that may have it. A pair with a contract and another source must name them, unless"
-        " it is a redemption rate.",
+        " to all that the manifest lets it ask. The list must have at least `minSources` names.",
     )
     min_sources: SourceCount | None = Field(
         default=None,
@@ -135,7 +134,7 @@ def find_bounds_problems(
     known = [source.name for source in sources]
     for pair, limits in bounds.items():
         own = limits.sources or ()
-        needed = limits.min_sources or 1
+        needed = limits.min_sources or 0
         if pair in derived and (names := list_quote_limits(limits._replace(band_floor=None))):
             yield (
                 f"{pair} is derived and has no sources of its own; set {', '.join(names)} on its"

@@ -194,8 +194,7 @@ class PricePart(Part):
         default=1,
         description="Number of sources that must give a usable price before a node reports its own"
         " price for a pair. 1 counts as unset: a pair then needs two agreeing quotes, unless it has"
-        " only one source. It does not apply to a conversion rate, or to a component whose only"
-        " source is one contract.",
+        " only one source.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,

@@ -145,8 +145,8 @@ def keep_rules(
     before excludes them, so they can lose their last prices but never get a wrong one. The result
     stays the same once `running` is itself the result.
     """
-    old, new, later = _parse(running, removed), _parse(wanted, removed), _parse(wanted, staying)
-    if old is None or new is None or later is None:
+    old, later = _parse(running, removed), _parse(wanted, staying)
+    if old is None or later is None:
         return spec
     inputs = set().union(*map(old.plan.list_components, removed))
     # The others are needed with their new rules.
@@ -154,13 +154,14 @@ def keep_rules(
     price = spec.price
     derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
     derived |= {pair: tuple(old.plan.derived[pair]) for pair in sorted(own & {*old.plan.derived})}
+    new = _parse((*wanted, ("GP_DERIVED", json.dumps(derived))), removed)
     components = tuple(entry for entry in price.components if get_name(entry) not in own)
     price = price.model_copy(update={"derived": derived, "components": components})
     bounded = spec.model_copy(update={"price": price}).price_bounds
     entries = list(spec.pair_entries)
     excluded: dict[str, list[str]] = {source.name: [] for source in price.sources}
     for pair in sorted(inputs - {*staying} - bounded.keys()):
-        same = _list_same_sources(old, new, pair)
+        same = _list_same_sources(old, new, pair) if new else []
         if bounds := old.plan.bounds.get(pair):
             if any(find_bounds_problems({pair: bounds}, price.sources, derived)):
                 bounds = bounds.price_only

@@ -46,7 +46,10 @@ def make_source(name="a", **fields):
 def make_spec(pairs, *sources, **price):
     """Return a spec that sets everything that an edit may change, as `change` merges maps."""
     sources = list(sources or [make_source()])
-    return {"pairs": pairs, "price": {"sources": sources, "minSources": 1, "derived": {}} | price}
+    return {
+        "pairs": pairs,
+        "price": {"sources": sources, "minSources": 1, "derived": {}, "components": []} | price,
+    }
 
 
 def _quote(source, pair):

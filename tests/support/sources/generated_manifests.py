@@ -33,7 +33,8 @@ MISTAKES = {
     "pool without a floor": 'minLiquidity: "',
     "rate beside markets": "sources: [",
 }
-_NEED_NO_EXCHANGE = ("frozen API", "several results", "stopped feed", "pool without a floor")
+_WITH_MARKET_CONTRACT = ("several results", "stopped feed", "pool without a floor")
+_NEED_NO_EXCHANGE = ("frozen API", *_WITH_MARKET_CONTRACT)
 ROUNDS = 6
 INTERVAL_S = 1_800
 #: The market falls by a third in this round, over an hour after a frozen source's last change.
@@ -104,6 +105,8 @@ class Case:
         own = self._write_own(is_corrected)
         if self.mistake == "unnamed token source" and is_corrected:
             pairs = [{"name": self.pair, "sources": self.own}]
+        elif self.mistake in _WITH_MARKET_CONTRACT and is_corrected:
+            pairs = [{"name": self.pair, "sources": [*self.exchanges, *self.own]}]
         elif self.mistake == "list without a currency":
             pairs.append("BETA-USD")
         elif self.mistake == "list without a base":

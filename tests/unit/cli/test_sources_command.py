@@ -263,3 +263,38 @@ def test_source_that_stays_too_slow_fails(
     path = write_manifest(tmp_path, sources=[source], interval=interval)
     assert run(["sources", "-f", path]) == code
     assert ("warning: far needs longer than the 1 s" in capsys.readouterr().out) == bool(code)
+
+
+def write_pairs(tmp_path, pairs, **price):
+    price["sources"] = [*json.loads(os.environ["GP_SOURCES"]), *price.get("sources", ())]
+    file = tmp_path / "network.yaml"
+    file.write_text(json.dumps(make_resource({"pairs": pairs, "price": price})))
+    return str(file)
+
+
+def test_rate_without_a_price_fails_although_its_pair_has_one(servers, capsys, tmp_path):
+    with_rate = make_response('{"ETH-USD": 3000, "USDT-USD": 1}')
+    unrelated = make_response(json.dumps({f"C{number}-USDT": 1 for number in range(20)}))
+    servers.name(a=with_rate, b=PRICED, c=unrelated)
+    a, b, c = json.loads(os.environ["GP_SOURCES"])
+    os.environ["GP_SOURCES"] = json.dumps([a, b, c | {"quotes": {"USD": "USDT"}}])
+
+    assert run(["sources", "-f", write_pairs(tmp_path, ["ETH-USD"])]) == 1
+    shown = capsys.readouterr().out
+    assert shown.startswith("ETH-USD  3000.25  from 2 sources")
+    assert "NO PRICE as a conversion rate: unlisted: 1 of 2 required sources" in shown
+    assert "`{name: USDT-USD, sources: [...]}` in spec.price.components" in shown
+
+    assert run(["sources", "--json", "-f", write_pairs(tmp_path, ["ETH-USD"])]) == 1
+    (unpriced,) = json.loads(capsys.readouterr().out)["unpriced"]
+    assert (unpriced["pair"], unpriced["role"]) == ("USDT-USD", "conversion rate")
+
+    components = [{"name": "USDT-USD", "sources": ["a"]}, "SOL-USD"]
+    assert run(["sources", "-f", write_pairs(tmp_path, ["ETH-USD"], components=components)]) == 0
+    assert "no pair needs SOL-USD" in capsys.readouterr().err
+
+
+def test_prices_in_an_error_have_ten_digits(servers, capsys):
+    servers.name(a=PRICED, b=make_response('{"ETH-USD": 2000.123456789012345678}'))
+    assert run(["sources"]) == 1
+    assert "2000.123457 is too far from the median 2500.311728\n" in capsys.readouterr().out

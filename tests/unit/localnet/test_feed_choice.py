@@ -14,12 +14,13 @@ from gossip_price.localnet.feed_choice import NoLivePricesError, WrongKindError,
 from gossip_price.localnet.price_kind import PriceKind
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.price_bounds import parse_bounds
-from gossip_price.markets.source_mapping import parse_sources
+from gossip_price.markets.source_mapping import parse_source, parse_sources
 from gossip_price.markets.sources import Source
 from gossip_price.network.pairs import make_sample_pairs
 from gossip_price.spec.node_settings import make_price_variables
 from gossip_price.spec.parts import PricePart
 from support.sources.canned_server import CannedServer, make_response
+from support.sources.rpc_provider import make_chain_source, make_market
 
 PAIRS = ("ETH-USD",)
 PATH = "/v2/exchange-rates?currency=ETH"
@@ -203,3 +204,16 @@ async def test_directory_accepts_only_its_kind_of_feed(
     with pytest.raises(WrongKindError, match="same keys: use another --data directory"):
         await choice
     assert server.heads == []
+
+
+@pytest.mark.parametrize("has_contract", [False, True])
+async def test_starts_although_the_only_pair_must_name_its_sources(server, has_contract) -> None:
+    table = make_response(json.dumps({f"C{number}-USD": 1 for number in range(20)}))
+    other = {"name": "other", "url": server.serve("/other", table), "path": ["{pair}"]}
+    if has_contract:
+        other = make_chain_source("other", [make_market(0, "ETH-USD")]) | {"url": other["url"]}
+    price = serve_source(server, PRICE)
+    price = price.model_copy(update={"sources": (*price.sources, parse_source(other))})
+    prices = await choose_prices("live", price, ["ETH-USD"], {}, PriceKind.REAL)
+    assert prices.kind is PriceKind.REAL
+    assert "`{name: ETH-USD, sources: [...]}`" in prices.description

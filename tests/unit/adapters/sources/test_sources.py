@@ -860,7 +860,7 @@ async def test_describe_shows_the_deviation_of_conflicting_sources(
 async def test_describe_includes_the_conversion_rate(server: CannedServer) -> None:
     tether = Source("a", server.serve("/a", priced("3001")), ("price",), quotes=(("USD", "USDT"),))
     dollars = Source("b", server.serve("/b", make_response('{"USDT": 1}')), ("{base}",))
-    observer = make_observer(tether, dollars, min_sources=1)
+    observer = make_observer(tether, dollars, bounds={PAIR: PriceBounds(sources=("a", "b"))})
     await observer.observe([PAIR], 20)
     answers = [(one.source, one.pair, one.market) for one in observer.describe(PAIR)]
     assert answers == [

@@ -88,6 +88,8 @@ async def test_examples_are_accepted_and_read_back_unchanged(api: Api, name: str
         ({"price": {"sources": ["coinbsae"]}}, "|coinbase|"),
         ({"price": {"sources": ["kraken", "kraken"]}}, "Duplicate value"),
         ({"pairs": []}, "spec.pairs"),
+        ({"price": {"components": ["usdt"]}}, "spec.price.components[0]"),
+        ({"price": {"components": [{"name": "A-B", "band": True}]}}, "spec.price.components[0]"),
         ({"price": {"interval": "10x"}}, "spec.price.interval"),
         *(
             ({"price": {"interval": interval}}, "from 1s to 24h")
@@ -216,6 +218,7 @@ async def test_invalid_spec_is_rejected_with_field_and_reason(
         {"nodes": {"resources": {"limits": {"cpu": 0.5}, "requests": {"cpu": "100m"}}}},
         {"nodes": {"count": 7}, "consensus": {"mode": "EveryNode", "minimumSigners": 3}},
         {"pairs": make_sample_pairs(12_500)},
+        {"price": {"components": ["USDC-USD", {"name": "USDT-USD", "sources": ["coinbase"]}]}},
         {"documentRef": {"name": "shared"}},
         {"documentRef": {"name": "shared"}, "pairs": [{"name": "ETH-USD", "minPrice": 10}]},
         {"documentRef": {"name": "shared"}, "bootstrap": {"replicas": 0}},

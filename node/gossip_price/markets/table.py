@@ -69,7 +69,7 @@ class Row(NamedTuple):
 
     def explain_must_name(self) -> str:
         """Return why a row with `must_name` has no price, and the correction."""
-        return f"it has a contract and another source, so it must name them; {self.advise_naming()}"
+        return f"it has a contract and another source, but no `sources`; {self.advise_naming()}"
 
 
 def make_price_row(

@@ -193,8 +193,7 @@ class PricePart(Part):
     min_sources: SourceCount = Field(
         default=1,
         description="Number of sources that must give a usable price before a node reports its own"
-        " price for a pair. 1 counts as unset: a pair then needs two agreeing quotes, unless it has"
-        " only one source.",
+        " price for a pair. 1 counts as unset. docs/reference/pricing.md has the rules.",
     )
     derived: DerivedPairs = Field(
         default_factory=dict,

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Collection, Mapping
+from collections.abc import Set as AbstractSet
 from dataclasses import replace
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -151,31 +152,24 @@ def keep_rules(
     inputs = set().union(*map(old.plan.list_components, removed))
     # The others are needed with their new rules.
     own = inputs.difference(*map(later.plan.list_inputs, staying))
-    price = spec.price
-    derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
-    derived |= {pair: tuple(old.plan.derived[pair]) for pair in sorted(own & {*old.plan.derived})}
-    new = _parse((*wanted, ("GP_DERIVED", json.dumps(derived))), removed)
-    components = tuple(entry for entry in price.components if get_name(entry) not in own)
-    price = price.model_copy(update={"derived": derived, "components": components})
-    bounded = spec.model_copy(update={"price": price}).price_bounds
-    entries = list(spec.pair_entries)
-    excluded: dict[str, list[str]] = {source.name: [] for source in price.sources}
-    for pair in sorted(inputs - {*staying} - bounded.keys()):
-        same = _list_same_sources(old, new, pair) if new else []
-        if bounds := old.plan.bounds.get(pair):
-            if any(find_bounds_problems({pair: bounds}, price.sources, derived)):
-                bounds = bounds.price_only
-                same = []
-            entries.append(PairSpec.model_construct(name=pair, **bounds._asdict()))
-        if pair in own and pair not in derived:
-            for name in excluded.keys() - same:
-                excluded[name].append(pair)
+    kept, unusable = _restore_limits(spec, old.plan, own=own, shared=inputs - own - {*staying})
+    derived = kept.price.derived
+    restored = {
+        "GP_DERIVED": json.dumps(derived),
+        "GP_PRICE_BOUNDS": format_bounds(kept.price_bounds),
+    }
+    new = _parse((*wanted, *restored.items()), removed)
+    excluded: dict[str, list[str]] = {source.name: [] for source in spec.price.sources}
+    listed_with_limits = spec.price_bounds.keys() & spec.listed_pairs
+    for pair in sorted(own - derived.keys() - listed_with_limits):
+        same = _list_same_sources(old, new, pair) if new and pair not in unusable else []
+        for name in excluded.keys() - same:
+            excluded[name].append(pair)
     sources = tuple(
         replace(one, exclude=tuple(dict.fromkeys((*one.exclude, *excluded[one.name]))))
-        for one in price.sources
+        for one in spec.price.sources
     )
-    price = price.model_copy(update={"sources": sources})
-    kept = spec.model_copy(update={"price": price, "pair_entries": tuple(entries)})
+    kept = kept.model_copy(update={"price": kept.price.model_copy(update={"sources": sources})})
     fits = (
         all(len(one.exclude) <= EXCLUSIONS_MAX for one in sources)
         and len(derived) <= DERIVED_MAX
@@ -183,6 +177,30 @@ def keep_rules(
         and len(format_bounds(kept.price_bounds)) <= BOUNDS_BYTES_MAX
     )
     return kept if fits else None
+
+
+def _restore_limits(
+    spec: NetworkSpec, old: Plan, *, own: AbstractSet[str], shared: AbstractSet[str]
+) -> tuple[NetworkSpec, set[str]]:
+    """Return the spec with the old formulas of the `own` pairs, and the old limits that it lacks.
+
+    Also returns the pairs whose old sources or minimum the spec's sources cannot meet.
+    """
+    price = spec.price
+    derived = {pair: parts for pair, parts in price.derived.items() if pair not in own}
+    derived |= {pair: tuple(old.derived[pair]) for pair in sorted(own & old.derived.keys())}
+    components = tuple(entry for entry in price.components if get_name(entry) not in own)
+    price = price.model_copy(update={"derived": derived, "components": components})
+    spec = spec.model_copy(update={"price": price})
+    entries = list(spec.pair_entries)
+    unusable = set()
+    for pair in sorted((own | shared) & (old.bounds.keys() - spec.price_bounds.keys())):
+        bounds = old.bounds[pair]
+        if any(find_bounds_problems({pair: bounds}, price.sources, derived)):
+            bounds = bounds.price_only
+            unusable.add(pair)
+        entries.append(PairSpec.model_construct(name=pair, **bounds._asdict()))
+    return spec.model_copy(update={"pair_entries": tuple(entries)}), unusable
 
 
 def _list_same_sources(old: _Rules, new: _Rules, pair: str) -> list[str]:

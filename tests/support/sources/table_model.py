@@ -74,12 +74,12 @@ def _combine(feeds, quotes, needed, count, *, must_name):
     kinds = set()
     if len(feeds) > count_origins(feeds) and count > 1:
         kinds.add("spares")
-        if len(prices) == 2 and _find_median(prices) is None:
-            return Expected(None, kinds)
         by_origin = {}
         for feed in feeds:
             if feed.name in usable:
                 by_origin.setdefault(feed.origin, []).append(usable[feed.name])
+        if all(len(group) == 2 and not _find_median(group) for group in by_origin.values()):
+            return Expected(None, kinds)
         prices = [_choose(sorted(group), median(prices)) for group in by_origin.values()]
     if len(prices) < needed:
         return Expected(None, kinds | {"too few"})

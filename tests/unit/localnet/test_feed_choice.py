@@ -217,3 +217,23 @@ async def test_starts_although_the_only_pair_must_name_its_sources(server, has_c
     prices = await choose_prices("live", price, ["ETH-USD"], {}, PriceKind.REAL)
     assert prices.kind is PriceKind.REAL
     assert "`{name: ETH-USD, sources: [...]}`" in prices.description
+
+
+async def test_outage_at_a_component_that_has_a_price_does_not_prevent_that_start(server) -> None:
+    def serve(name, response, **fields):
+        return {
+            "name": name,
+            "url": server.serve(f"/{name}", response),
+            "path": ["{pair}"],
+            **fields,
+        }
+
+    markets = {f"C{number}-USD": 1 for number in range(20)} | {"ETH-USD": 3_000}
+    sources = [
+        serve("a", make_response(json.dumps(markets | {"ACME-ETH": 2}))),
+        serve("b", make_response(json.dumps(markets))),
+        serve("down", make_response("", status="451 Blocked"), exclude=["ACME"]),
+    ]
+    derived = {"ACME-USD": ["ACME-ETH", "ETH-USD"]}
+    price = PricePart.model_validate({"sources": sources, "derived": derived})
+    assert (await choose_prices("live", price, ["ACME-USD"], {})).kind is PriceKind.REAL

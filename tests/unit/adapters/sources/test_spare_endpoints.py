@@ -17,10 +17,13 @@ from support.sources.rpc_provider import make_chain_source, make_market
 PAIR = "ACME-USD"
 
 
-async def observe(endpoints, exchanges, **limits):
+async def observe(endpoints, exchanges, contracts=1, **limits):
     """Return the node, and its price and edges. The quotes replace the requests; None is down."""
     prices = {f"rpc{at}": one for at, one in enumerate(endpoints)}
-    sources = [make_chain_source(name, [make_market(0, PAIR)]) for name in prices]
+    sources = [
+        make_chain_source(name, [make_market(at % contracts, PAIR)])
+        for at, name in enumerate(prices)
+    ]
     for at, price in enumerate(exchanges):
         sources.append({"name": f"e{at}", "url": f"https://e{at}/", "path": ["{pair}"]})
         prices[f"e{at}"] = price
@@ -49,12 +52,18 @@ async def observe(endpoints, exchanges, **limits):
         ([100] * 3, [100], {"minSources": 3}, 0),
         ([100, 100], [None], {"minSources": 1}, 100),
         ([1, 100], [None], {"minSources": 1}, 0),
+        ([1, 100], [None], {"minSources": 1, "minPrice": 10}, 100),
         ([100, 102], [], {"minSources": 2}, 101),
         ([100, None], [], {"minSources": 2}, 0),
     ],
 )
 async def test_contract_gives_one_quote(endpoints, exchanges, limits, price):
     assert (await observe(endpoints, exchanges, **limits))[1][0] == price
+
+
+@pytest.mark.parametrize(("exchanges", "price"), [([], 0), ([None], 0), ([420], 420)])
+async def test_one_of_two_providers_cannot_set_the_price_of_two_contracts(exchanges, price):
+    assert (await observe([420, 421, 10, 10], exchanges, contracts=2))[1][0] == price
 
 
 async def test_spares_do_not_change_the_band():

@@ -65,6 +65,19 @@ def test_second_contract_is_another_source_but_a_spare_is_not(functions, numbers
     )
 
 
+def test_exchanges_are_asked_if_only_one_of_two_contracts_is_a_redemption_rate():
+    sources = ["kraken", make_contract("a"), make_contract("b", function="last_price()", number=1)]
+    row = make_plan(parse(["VAULT-ETH"], sources)).prices["VAULT-ETH"]
+    assert describe(row) == ("kraken a b", "must name")
+
+
+def test_spares_do_not_outnumber_an_ambiguous_source():
+    leftover = {"name": "old", "url": "https://old/", "path": ["price"]}
+    endpoints = [make_contract(name, function="last_price()") for name in "ab"]
+    row = make_plan(parse(["VAULT-ETH"], [*endpoints, leftover])).prices["VAULT-ETH"]
+    assert (row.count_quotes(row.origins), row.needed) == (1, 2)
+
+
 @pytest.mark.parametrize(
     ("entry", "expected"),
     [

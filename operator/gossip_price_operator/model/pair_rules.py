@@ -144,7 +144,8 @@ def keep_rules(
 
     Those pairs keep their limits and formulas. A source that would quote them differently than
     before excludes them, so they can lose their last prices but never get a wrong one. The result
-    stays the same once `running` is itself the result.
+    stays the same once `running` is itself the result. For that, `removed` must also have the pairs
+    whose rules are unchanged, because they can decide whether a source is ambiguous.
     """
     old, later = _parse(running, removed), _parse(wanted, staying)
     if old is None or later is None:
@@ -162,7 +163,7 @@ def keep_rules(
     excluded: dict[str, list[str]] = {source.name: [] for source in spec.price.sources}
     listed_with_limits = spec.price_bounds.keys() & spec.listed_pairs
     for pair in sorted(own - derived.keys() - listed_with_limits):
-        same = _list_same_sources(old, new, pair) if new and pair not in unusable else []
+        same = _list_same_sources(old, new, pair, staying) if new and pair not in unusable else []
         for name in excluded.keys() - same:
             excluded[name].append(pair)
     sources = tuple(
@@ -203,12 +204,17 @@ def _restore_limits(
     return spec.model_copy(update={"pair_entries": tuple(entries)}), unusable
 
 
-def _list_same_sources(old: _Rules, new: _Rules, pair: str) -> list[str]:
+def _list_same_sources(old: _Rules, new: _Rules, pair: str, staying: Collection[str]) -> list[str]:
     """Return the sources whose quotes of the pair mean and count the same under both rules.
 
     Excluding the others can lower what the pair needs, so there are none unless they are enough.
     """
-    after = new.find_quotes(pair)
+    after = dict(new.find_quotes(pair))
+    for source in new.plan.sources:
+        # A source that cannot tell the pairs apart goes to the one that stays.
+        successors = source.named_by.intersection(staying)
+        if successors and source.list_missing_placeholders({pair, *successors}):
+            after.pop(source.name, None)
     same = [
         name
         for name, quote in old.find_quotes(pair).items()

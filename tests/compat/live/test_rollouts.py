@@ -15,8 +15,10 @@ SEEDS = 40
 
 
 def run_stories(tree):
-    path = f"{tree.environment()['PYTHONPATH']}:{ROOT / 'tests'}"
-    output = tree.python("-m", "support.kube.stop_stories", str(SEEDS), PYTHONPATH=path)
+    """Run this checkout's stories with the imitated cluster of `tree`, which uses its pricing."""
+    path = f"{tree.environment()['PYTHONPATH']}:{tree.path / 'tests'}"
+    stories = ROOT / "tests/support/kube/stop_stories.py"
+    output = tree.python("-P", stories, str(SEEDS), PYTHONPATH=path)
     return json.loads(output)
 
 

@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from chain.uniswap import LIQUIDITY, Pool
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_mapping import parse_source
 from support.sources.canned_server import CannedServer, ManualClock, make_response
 from support.sources.price_observer import ONE, observe_all
@@ -87,7 +88,8 @@ async def test_twap_is_converted_to_dollars_at_another_sources_rate(anvil) -> No
     async with CannedServer.start() as server:
         url = server.serve("/", make_response('{"USDC-USD": 0.9}'))
         exchange = parse_source({"name": "exchange", "url": url, "path": ["{pair}"]})
-        seen = await observe(anvil, pool.to_market(), exchange, pair="ETH-USD")
+        bounds = {"ETH-USD": PriceBounds(sources=("chain",))}
+        seen = await observe(anvil, pool.to_market(), exchange, pair="ETH-USD", bounds=bounds)
     assert seen.price / ONE == pytest.approx(1_800, rel=TICK)
 
 

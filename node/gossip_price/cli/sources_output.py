@@ -12,8 +12,7 @@ from gossip_price.adapters.sources.cross_check import Comparison
 from gossip_price.adapters.sources.pools.description import PoolDescription, Token
 from gossip_price.adapters.sources.response import show
 from gossip_price.markets.chain_markets import NATIVE
-from gossip_price.markets.conversions import shorten
-from gossip_price.markets.price_policy import MAX_DEVIATION_BP
+from gossip_price.markets.price_policy import MAX_DEVIATION_BP, shorten
 from gossip_price.markets.table import Role
 from gossip_price.pricing.combining import Unpriced
 from gossip_price.pricing.pool_median import SAMPLES, describe_depth

@@ -15,7 +15,6 @@ Derived = Mapping[str, Sequence[str]]
 
 #: 60 significant digits, so that products and medians of prices lose no precision.
 ARITHMETIC: Final = Context(prec=60)
-_SHOWN: Final = Context(prec=10)
 
 
 class Factor(NamedTuple):
@@ -54,11 +53,6 @@ def multiply(factors: Iterable[Factor], prices: Mapping[str, Decimal]) -> Decima
         combine = ARITHMETIC.divide if is_inverted else ARITHMETIC.multiply
         product = combine(product, prices[pair])
     return product
-
-
-def shorten(number: Decimal) -> str:
-    """Format a number for a message, with at most ten significant digits."""
-    return f"{_SHOWN.normalize(number):f}"
 
 
 def order_derived(derived: Derived) -> tuple[str, ...]:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from decimal import Decimal
+from decimal import Context, Decimal
 from enum import Enum
 from typing import Final, NamedTuple
-
-from gossip_price.markets.conversions import shorten
 
 #: By default, a price or conversion rate with several sources needs quotes from this many.
 AGREEING: Final = 2
@@ -20,6 +18,12 @@ SPREAD_MAX_BP: Final = 500
 BAND_FLOOR_BP: Final = 5
 #: The default of `price.maxDeviation`.
 MAX_DEVIATION_BP: Final = 100
+_SHOWN: Final = Context(prec=10)
+
+
+def shorten(number: Decimal) -> str:
+    """Format a number for a message, with at most ten significant digits."""
+    return f"{_SHOWN.normalize(number):f}"
 
 
 class Weights(Enum):

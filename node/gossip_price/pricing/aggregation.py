@@ -19,8 +19,14 @@ from typing import Final, NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply, shorten
-from gossip_price.markets.price_policy import OUTLIER_LIMIT_BP, OUTVOTING, UNBOUNDED, PriceBounds
+from gossip_price.markets.conversions import ARITHMETIC, Factor, multiply
+from gossip_price.markets.price_policy import (
+    OUTLIER_LIMIT_BP,
+    OUTVOTING,
+    UNBOUNDED,
+    PriceBounds,
+    shorten,
+)
 from gossip_price.pricing.dead_markets import find_thin
 from gossip_price.pricing.quotes import (
     Quote,

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from gossip_price.markets.conversions import ARITHMETIC, shorten
-from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds
+from gossip_price.markets.conversions import ARITHMETIC
+from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds, shorten
 from gossip_price.markets.sources import Source
 from gossip_price.parsing.durations import format_duration
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_live_quote

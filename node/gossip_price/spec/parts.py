@@ -205,8 +205,8 @@ class PricePart(Part):
     ] = Field(
         default=(),
         description="Sources and limits of the components of derived pairs, and of conversion"
-        " rates, that are not in `pairs`. They are not published. An entry has the form of one in"
-        " `pairs`, without `band`.",
+        " rates, without adding them to `pairs`. An entry has the form of one in `pairs`, without"
+        " `band`.",
     )
     weights: Weights = Field(
         default=Weights.EQUAL,

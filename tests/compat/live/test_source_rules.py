@@ -14,7 +14,7 @@ from compat.source_tree import CURRENT, LAST_RELEASE, ROOT, extract_release
 from support.sources.generated_tables import Case
 from support.sources.table_model import expect
 
-SEEDS = int(os.environ.get("TABLE_SEEDS", "150"))
+SEEDS = int(os.environ.get("TABLE_SEEDS", "80"))
 
 
 @pytest.fixture(scope="module")

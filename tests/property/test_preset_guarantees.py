@@ -18,6 +18,7 @@ import pytest
 from msgspec import to_builtins
 
 from gossip_price.adapters.sources.source_json import describe_sources
+from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.network.bands import add_edges, name_edges
 from gossip_price.pricing.quotes import Quote
 from gossip_price.pricing.trace import trace
@@ -124,8 +125,11 @@ class LendingCase(Case):
         for name in ("rpc", "spare", "third")[: rng.randint(1, 3)]:
             self.world.providers[name] = self._draw_provider(rng)
         endpoints = [rpc_provider.make_chain_source(name, markets) for name in self.world.providers]
+        named = PriceBounds(sources=tuple(self.world.providers))
+        pools = {market["pair"]: named for market in markets if "uniswapV3" in market}
         for member in self.members:
             member.sources = self.names + endpoints
+            member.options["bounds"] = pools
             member.options["derived"] = self.derived
 
     def _draw_provider(self, rng):

@@ -59,7 +59,6 @@ from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import ProblemsError
 from gossip_price.pricing.combining import Combination, ResultsBySource, explain_unavailable
-from gossip_price.pricing.quotes import Quote
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 
@@ -301,11 +300,7 @@ def _find_late_pairs(query: _Query, results: _Results) -> list[str]:
     slow = [name for name, misfit in results.misfits.items() if misfit.is_slow]
     if not slow:
         return []
-    timely = dict(results.outcome.by_source)
-    for name in slow:
-        # Its errors stay, because they show which pairs it does not list.
-        received = timely[name].items()
-        timely[name] = {pair: one for pair, one in received if not isinstance(one, Quote)}
+    timely = {**results.outcome.by_source, **{name: {} for name in slow}}
     priced_in_time = set(_list_priced(query, timely))
     priced = _list_priced(query, results.outcome.by_source)
     return [pair for pair in priced if pair not in priced_in_time]
@@ -330,9 +325,8 @@ def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combinatio
     own = explain_unavailable(plan)
     for name, planned in plan.by_source.items():
         # A cross-check also asks the configured presets that a pair does not name.
-        own[name] |= {
-            pair: one for pair, one in by_source[name].items() if pair in planned.requested
-        }
+        given = by_source[name]
+        own[name] |= {pair: given[pair] for pair in planned.requested if pair in given}
     return Combination(plan, own, is_weighted=query.configured.weights is Weights.VOLUME)
 
 

@@ -167,3 +167,16 @@ def test_minimum_that_only_spares_could_meet_is_a_warning():
     spec = parse([entry], ["kraken", make_contract("rpc"), make_contract("spare")])
     (warning,) = review_sources(spec).fragile
     assert "needs 3 sources and has 2, with a contract's endpoints as one" in warning
+
+
+def test_source_with_one_price_gives_no_quote_if_two_rates_name_it():
+    peg = {"name": "peg", "url": "https://peg/", "path": ["price"]}
+    circle = {
+        "name": "circle",
+        "url": "https://circle/{pair}",
+        "path": ["p"],
+        "quotes": {"USD": "USDC"},
+    }
+    components = [{"name": rate, "sources": ["peg"]} for rate in ("USDT-USD", "USDC-USD")]
+    plan = make_plan(parse(["ETH-USD"], [*USD, "okx", circle, peg], components=components))
+    assert plan.by_source["peg"].requested == ()

@@ -108,6 +108,11 @@ make_next_keys() {
         cd /srv/member
         rm -rf /var/lib/gossip-price/next.sqlite* next next.tmp
         gossip-price keys new --data next.tmp >/dev/null
+        # The new key continues the waits for withheld prices.
+        for file in waits waits.accepted; do
+            from=/var/lib/gossip-price/journal.sqlite.$file
+            [ ! -e $from ] || cp $from /var/lib/gossip-price/next.sqlite.$file
+        done
         mv next.tmp next
         sync . /var/lib/gossip-price' </dev/null
 }
@@ -171,6 +176,9 @@ exchange_keys() {
             rm -f journal.sqlite journal.sqlite-wal journal.sqlite-shm
             [ ! -e next.sqlite-wal ] || ln next.sqlite-wal journal.sqlite-wal
             ln next.sqlite journal.sqlite
+            for file in waits waits.accepted; do
+                [ ! -e next.sqlite.$file ] || mv next.sqlite.$file journal.sqlite.$file
+            done
             sync .
             rm next.sqlite
         fi

@@ -14,6 +14,7 @@ EXAMPLES: Final = {
     "status": "--url http://127.0.0.1:8081",
     "explain": "ETH-USD 2026-11-23T09:00 --url http://127.0.0.1:8081 http://127.0.0.1:8082",
     "sources": "--pairs ETH-USD,BTC-USD",
+    "accept": "ETH-USD --data /var/lib/gossip-price",
     "verify": "prices.csv --network data/network.json",
     "export": "prices.csv --url http://127.0.0.1:8081 --since 1h",
     "keys": "new --data keys",

@@ -20,7 +20,14 @@ from gossip_price.network.document import DocumentError
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.transports import TransportChoice, make_transport_variables
 from gossip_price.parsing.problems import Problem, show
-from gossip_price.spec.node_settings import PRICING, SERVING, SETTINGS, STORAGE, make_variables
+from gossip_price.spec.node_settings import (
+    PRICING,
+    SERVING,
+    SETTINGS,
+    STORAGE,
+    make_edit_variables,
+    make_variables,
+)
 from gossip_price.spec.parse import describe_unlisted
 from gossip_price.spec.price_rules import make_source_problems
 from gossip_price.spec.source_secrets import list_secrets, point_to_files
@@ -149,6 +156,7 @@ class HostManifest:
             return variables
         if spec.document_ref is None:
             variables |= make_bounds_variables(spec.price_bounds, even_if_empty=True)
+        variables |= make_edit_variables(spec)
         return variables | make_variables(spec, STORAGE) | self._make_file_variables()
 
     def _make_file_variables(self) -> dict[str, str]:
@@ -186,8 +194,6 @@ class HostManifest:
                 yield path
         if self.spec.transport is TransportChoice.MIXED:
             yield "spec.transport: Mixed"
-        if self.spec.price.max_rollout_change is not None:
-            yield "spec.price.maxRolloutChange"
 
     def _compare(self, chain: EpochChain, now_s: int) -> Iterator[str]:
         spec = self.spec

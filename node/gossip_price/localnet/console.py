@@ -126,6 +126,7 @@ class LiveLog:
             return
         printers = {
             "price_jumped": self._print_price_jump,
+            "price_withheld": self._print_withheld_price,
             "round_lost": self._print_lost_round,
             "unpriced": self._print_unpriced_pair,
             "disagreement": self._print_disagreement,
@@ -220,6 +221,12 @@ class LiveLog:
         if self._is_new("price_jumped", pair, fields.get("round")):
             text = f"{pair} jumped from {before} to {price} ({change})"
             self._print(Text(text, style=_WARN))
+
+    def _print_withheld_price(self, fields: Mapping[str, Any]) -> None:
+        names = ("pair", "reason", "detail")
+        pair, reason, detail = (clean(str(fields.get(name, ""))) for name in names)
+        if self._is_new("price_withheld", pair, reason):
+            self._print(Text(f"{pair} is withheld: {detail}", style=_WARN))
 
     def _print_lost_round(self, fields: Mapping[str, Any]) -> None:
         round_ = _get_integer(fields, "round")

@@ -58,7 +58,13 @@ from gossip_price.localnet.variables import PROXIES, describe_ignored, select_va
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
-from gossip_price.spec.node_settings import SERVING, STORAGE, make_price_variables, make_variables
+from gossip_price.spec.node_settings import (
+    SERVING,
+    STORAGE,
+    make_edit_variables,
+    make_price_variables,
+    make_variables,
+)
 from gossip_price.spec.parse import make_resource
 from gossip_price.spec.parts import PriceNetwork, PricePart
 from gossip_price.spec.price_rules import review_sources
@@ -196,6 +202,9 @@ class Launch:
             url = await self._start_feed(layout, directory.network_path, configuration_error)
             source = make_coinbase_like(SOURCE_NAME, url, simulated=True)
             prices = replace(prices, variables=make_price_variables(PricePart(sources=(source,))))
+        elif self._options.resource is not None:
+            variables = {**prices.variables, **make_edit_variables(wanted.spec)}
+            prices = replace(prices, variables=variables)
         record_kind(directory.path, prices.kind)
         self._display.show_start(
             Start(

@@ -47,6 +47,7 @@ REMEDIES: Final = {
     "GP_WEIGHTS": "use spec.price.weights in -f MANIFEST",
     "GP_STREAMS": "use spec.price.streams in -f MANIFEST",
     "GP_PRICE_BOUNDS": "use spec.pairs in -f MANIFEST",
+    "GP_MAX_ROLLOUT_CHANGE": "use spec.price.maxRolloutChange in -f MANIFEST",
     "GP_ACCESS": "use spec.access.mode in -f MANIFEST",
     **dict.fromkeys(
         ("GP_SIGNER", "GP_SIGNER_ADDRESS", "GP_SIGNINGKEY_FILE", "GP_IDENTITYKEY_FILE"),

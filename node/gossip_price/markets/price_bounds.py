@@ -18,13 +18,16 @@ from pydantic.alias_generators import to_camel
 from gossip_price.markets.conversions import Derived
 from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
+from gossip_price.network.disagreement import format_basis_points
 from gossip_price.parsing.fields import (
     SOURCES_MAX,
     Deviation,
+    Jump,
     Listed,
     Number,
     Pair,
     Part,
+    SourceAge,
     SourceCount,
     Text,
 )
@@ -100,13 +103,24 @@ class LimitsSpec(Part):
 
 
 class BoundsSpec(LimitsSpec):
-    """The limits of a pair that may have a band, as written in a manifest or a setting."""
+    """The limits of a published pair, as written in a manifest or a setting."""
 
     band_floor: Deviation | None = Field(
         default=None,
         description="Smallest distance from a member's price to the low and the high of the pair's"
         " `band`. Defaults to 0.05%. If the pair has three or more sources but fewer than three are"
         " usable, the default becomes half of `price.maxDeviation`, at most 1%.",
+    )
+    max_jump: Jump | None = Field(
+        default=None,
+        description="By how much the higher of a new price and the last proven one may exceed the"
+        " lower. A member withholds a larger jump until it has lasted `jumpDelay`. Defaults to"
+        " `400%`.",
+    )
+    jump_delay: SourceAge | None = Field(
+        default=None,
+        description="How long a price beyond `maxJump` must last, rounded up to whole rounds. It"
+        " must exceed the `pollInterval` of the pair's sources. Defaults to `2m`.",
     )
 
 
@@ -165,7 +179,7 @@ def explain_short_list(pair: str, needed: int, named: int) -> str:
 
 
 def list_quote_limits(bounds: PriceBounds) -> list[str]:
-    """Return the names of the limits that are set, other than minPrice and maxPrice."""
+    """Return the names of the limits that are set, other than those on the finished price."""
     return list(format_limits(bounds.quotes_only))
 
 
@@ -206,6 +220,6 @@ def format_limits(bounds: PriceBounds) -> dict[str, object]:
         if isinstance(value, Decimal):
             limits[to_camel(name)] = f"{value:f}"
         elif value is not None:
-            is_share = name in ("outlier_limit", "max_spread", "band_floor")
-            limits[to_camel(name)] = f"{value / 100:g}%" if is_share else value
+            is_share = name in ("outlier_limit", "max_spread", "band_floor", "max_jump")
+            limits[to_camel(name)] = format_basis_points(value) if is_share else value
     return limits

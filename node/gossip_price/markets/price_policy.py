@@ -16,6 +16,9 @@ OUTLIER_LIMIT_BP: Final = 500
 SPREAD_MAX_BP: Final = 500
 #: The narrowest band then spans the typical distance between two exchanges in a calm market.
 BAND_FLOOR_BP: Final = 5
+#: The defaults of `maxJump` and `jumpDelay`. A wrong unit or digit is a factor of ten or more.
+MAX_JUMP_BP: Final = 40_000
+JUMP_DELAY_S: Final = 120
 #: The default of `price.maxDeviation`.
 MAX_DEVIATION_BP: Final = 100
 _SHOWN: Final = Context(prec=10)
@@ -45,16 +48,24 @@ class PriceBounds(NamedTuple):
     max_spread: int | None = None
     band_floor: int | None = None
     sources: tuple[str, ...] | None = None
+    max_jump: int | None = None
+    jump_delay: int | None = None
 
     @property
     def price_only(self) -> PriceBounds:
         """The limits that do not depend on which sources are used."""
-        return PriceBounds(self.min_price, self.max_price, band_floor=self.band_floor)
+        return PriceBounds(
+            self.min_price,
+            self.max_price,
+            band_floor=self.band_floor,
+            max_jump=self.max_jump,
+            jump_delay=self.jump_delay,
+        )
 
     @property
     def quotes_only(self) -> PriceBounds:
-        """The limits other than `min_price` and `max_price`."""
-        return self._replace(min_price=None, max_price=None)
+        """The limits other than those on the finished price."""
+        return self._replace(min_price=None, max_price=None, max_jump=None, jump_delay=None)
 
     def find_violation(self, price: Decimal) -> str | None:
         """Return a message that names the limit that `price` violates, if any."""

@@ -62,4 +62,4 @@ def format_spread(pair: DisagreeingPair) -> str:
 
 def format_basis_points(points: int) -> str:
     """Format basis points as a percentage without trailing zeros, such as `1%` or `0.25%`."""
-    return f"{points / 100:g}%"
+    return f"{points / 100:.9g}%"

@@ -47,6 +47,7 @@ NEVER_S: Final = 2**63
 _NUMBER_LENGTH_MAX: Final = 40
 _EXPONENT_MAX: Final = 20
 _PERCENT: Final = re.compile(r"\+?([0-9]{0,3})(?:\.([0-9]{0,2})0*)? *%")
+_JUMP: Final = r"^[0-9]{1,7}(\.[0-9]{1,2})?%$"
 _BARE_NUMBER: Final = re.compile(r"[0-9]{1,5}(\.[0-9]{1,5})?")
 _HOST_PORT: Final = r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}/?"
 _PROXY: Final = re.compile(rf"https?://([^\s/?#@]+@)?{_HOST_PORT}", re.ASCII)
@@ -65,6 +66,13 @@ def parse_deviation(value: object) -> int:
             " ambiguous because it could be either"
         )
     raise ValueError("a percentage from 0.01% to 100%, or basis points from 1 to 10000")
+
+
+def _parse_jump(value: object) -> int:
+    is_percentage = isinstance(value, str) and re.fullmatch(_JUMP, value)
+    if is_percentage and (points := int(Decimal(str(value).removesuffix("%")) * 100)):
+        return points
+    raise ValueError("a percentage from 0.01% to 9999999%, such as 400%")
 
 
 def _parse_number(value: object) -> Decimal:
@@ -187,6 +195,11 @@ Deviation = Annotated[
             "pattern": r"^[0-9]{1,3}(\.[0-9]{1,2})?%$",
         }
     ),
+]
+Jump = Annotated[
+    int,
+    BeforeValidator(_parse_jump),
+    WithJsonSchema({"type": "string", "maxLength": 11, "pattern": _JUMP}),
 ]
 Name = Annotated[
     StrictStr, Field(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", min_length=1, max_length=63)

@@ -9,6 +9,7 @@ Read the modules in this order:
 5. `endpoints`: the one quote of a contract with spare endpoints.
 6. `combining`: the order of those steps.
 7. `band`: the uncertainty of the result.
+8. `price_check`: whether the result is too far from the last proven price.
 
 `pool_median` turns the samples of a pool into one quote, before step 3.
 `trace` decides nothing. It records these steps for `gossip-price explain`.

@@ -52,6 +52,8 @@ class Reason(StrEnum):
     # The pair
     NO_RATE = auto()
     TOO_FEW_SOURCES = auto()
+    JUMP = auto()
+    EDIT = auto()
 
     # The node's configuration
     SETTINGS = auto()

@@ -5,12 +5,15 @@ Steps are stored, so a new field goes last, with a default.
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.quotes import Quote
+from gossip_price.proofs.types import SourcePrice
 
 
 class Step(Struct, array_like=True, gc=False):
@@ -33,14 +36,28 @@ class Step(Struct, array_like=True, gc=False):
     quotes: list[Quote | None]
 
 
-def trace(*outcomes: Combination) -> dict[str, Step]:
+def trace(*outcomes: Combination, withheld: Iterable[SourcePrice] = ()) -> dict[str, Step]:
     """Return the steps of an observation. The key of a price or component is its pair.
 
     A rate has another key, because it follows other rules than the price of the same pair. For the
-    same reason, several outcomes do not share the keys of their inputs.
+    same reason, several outcomes do not share the keys of their inputs. The failures in `withheld`
+    replace their pairs' prices.
     """
-    if len(outcomes) == 1:
-        return _trace_one(outcomes[0])
+    steps = _trace_one(outcomes[0]) if len(outcomes) == 1 else _trace_several(outcomes)
+    for failure in withheld:
+        step = steps[failure.pair]
+        steps[failure.pair] = replace(
+            step, price=None, reason=failure.reason, detail=failure.detail
+        )
+    return steps
+
+
+def is_rate(key: str) -> bool:
+    """Return whether the step with this key is a conversion rate."""
+    return "/" in key
+
+
+def _trace_several(outcomes: Sequence[Combination]) -> dict[str, Step]:
     merged = {}
     for index, outcome in enumerate(outcomes):
         steps = _trace_one(outcome)
@@ -50,11 +67,6 @@ def trace(*outcomes: Combination) -> dict[str, Step]:
                 step.inputs[name] = own_keys.get(input_key, f"{input_key}#{index}")
             merged[own_keys.get(key, f"{key}#{index}")] = step
     return merged
-
-
-def is_rate(key: str) -> bool:
-    """Return whether the step with this key is a conversion rate."""
-    return "/" in key
 
 
 def _trace_one(outcome: Combination) -> dict[str, Step]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import compress, repeat
 from typing import Protocol
 
@@ -42,6 +42,11 @@ class NewestPrices[T: Origin]:
         """Return the pair's newest price and its origin, or None if it has had no price."""
         self._follow_clock()
         return (self._prices[pair], self._origins[pair]) if pair in self._prices else None
+
+    def get_prices(self) -> Mapping[str, int]:
+        """Return the newest price of each pair that has had one."""
+        self._follow_clock()
+        return self._prices
 
     def add_report(self, pairs: Sequence[str], prices: Prices, origin: T) -> None:
         """Offer all prices of a report."""

@@ -3,24 +3,32 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 
 from gossip_price.adapters.evidence.recorder import WRITE_DELAY_S, EvidenceRecorder
 from gossip_price.core.events import Diagnostic, DiagnosticKind, Fetch
 from gossip_price.pricing.combining import Combination
+from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.source_watch import SourceWatch
 
 
 class EvidenceSite:
-    """The engine's callbacks. `get_outcomes` returns the sources' latest observation."""
+    """The engine's callbacks.
+
+    `get_outcomes` returns the sources' latest observation, and `get_withheld` its withheld prices.
+    """
 
     def __init__(
-        self, recorder: EvidenceRecorder, get_outcomes: Callable[[], Sequence[Combination]]
+        self,
+        recorder: EvidenceRecorder,
+        get_outcomes: Callable[[], Sequence[Combination]],
+        get_withheld: Callable[[], Mapping[str, SourcePrice]] = dict,
     ) -> None:
         self.recorder = recorder
         self.watch = SourceWatch()
         self._get_outcomes = get_outcomes
+        self._get_withheld = get_withheld
         self._fetched: tuple[Fetch, Sequence[Combination]] | None = None
         self._proven: Diagnostic | None = None
         self._postponed: list[Callable[[], None]] = []
@@ -28,7 +36,8 @@ class EvidenceSite:
     def take_fetch(self, fetch: Fetch) -> None:
         """Take the quotes that the sources have just returned."""
         if outcomes := self._get_outcomes():
-            self.recorder.take_quotes(fetch.epoch, fetch.round, *outcomes)
+            withheld = self._get_withheld().values()
+            self.recorder.take_quotes(fetch.epoch, fetch.round, *outcomes, withheld=withheld)
             self._call_after_vote(partial(self.watch.track, fetch.round, *outcomes))
             self._fetched = fetch, outcomes
             self._compare()

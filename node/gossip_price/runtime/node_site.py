@@ -40,6 +40,7 @@ from gossip_price.readmodel.archive import (
     RecentPrices,
     Replay,
 )
+from gossip_price.readmodel.last_proven import LastProven
 from gossip_price.readmodel.live import EventRing, Jumps, LiveBoard, PresenceWatch
 from gossip_price.readmodel.own_verdict import OwnVerdict
 from gossip_price.runtime.evidence_site import EvidenceSite
@@ -54,7 +55,7 @@ class NodeSite:
     `restored` is the state loaded from the journal at startup. `get_sources` returns the sources of
     the latest observation. It and `evidence` are None without a signing key, and `is_simulated`
     then says whether the members' prices are simulated, if that is known. `get_failing_since` is
-    that of `SourceSwitch`.
+    that of `SourceSwitch`, and `get_withheld` returns `PriceGuard.withheld`.
     """
 
     def __init__(
@@ -67,6 +68,7 @@ class NodeSite:
         database_url: Callable[[], str],
         get_sources: Callable[[], Sequence[HttpPriceSource]] | None,
         get_failing_since: Callable[[], Mapping[str, float]] = dict,
+        get_withheld: Callable[[], Mapping[str, SourcePrice]] = dict,
         has_database: bool = True,
         is_simulated: bool | None = None,
         first_epoch: int = 1,
@@ -101,15 +103,14 @@ class NodeSite:
             live.publish_network_change, count_changes=lambda: machine.presence_changes
         )
         newest = recent.list_latest(get_chain().newest.pairs)
-        #: The pair, price and round of the latest prices in the journal at startup.
-        self.restored_prices = [
-            (one.row.pair, one.row.price, one.row.report.round) for one in newest
-        ]
-        jumps = Jumps(newest, get_chain, lambda: read_wall_ms() / 1000)
+        self.last_proven = LastProven(get_chain, lambda: read_wall_ms() // 1000)
+        self.last_proven.restore(recent, restored.proven)
+        jumps = Jumps(self.last_proven.get_prices, get_chain, lambda: read_wall_ms() / 1000)
         self.get_jumps = jumps.get_counts
 
         def list_alerts() -> list[str]:
-            return find_alerts(jumps, get_failing_since(), read_wall_ms() / 1000)
+            withheld = get_withheld().values()
+            return find_alerts(withheld, jumps, get_failing_since(), read_wall_ms() / 1000)
 
         def get_seen() -> Collection[SourcePrice]:
             sources = () if get_sources is None else get_sources()
@@ -151,7 +152,7 @@ class NodeSite:
             describe_completeness=network.describe_completeness,
         )
         self.list_faults = OwnVerdict(network.read, status, live.describe_rounds).list_faults
-        views = (self._proven.replay, status.replay, summaries.replay)
+        views = (self._proven.replay, status.replay, summaries.replay, self.last_proven.replay)
         self._replay = Replay(recent, views, get_chain)
         select_stored = self._history.select_stored if has_database else None
         gaps = Gaps(restored, select_stored, get_chain=get_chain, wall_ms=read_wall_ms)
@@ -171,7 +172,8 @@ class NodeSite:
             recent.observe,
             gaps.observe,
             live.observe,
-            jumps.observe,
+            jumps.observe,  # needs the previous prices, so it precedes the next one
+            self.last_proven.observe,
             summaries.observe,
             agreement.observe,
             *([evidence.observe] if evidence else []),

@@ -114,6 +114,17 @@ class ComponentSpec(LimitsSpec):
 
     name: Pair = Field(description="The component or conversion rate, as BASE-QUOTE in upper case.")
 
+    @model_validator(mode="before")
+    @classmethod
+    def _refuse_jump_limits(cls, value: object) -> object:
+        if isinstance(value, Mapping) and not value.keys().isdisjoint(("maxJump", "jumpDelay")):
+            raise make_hidden_error(
+                "only published prices are checked for jumps; set maxJump and jumpDelay on the"
+                " entries of spec.pairs that use this one",
+                is_sentence=True,
+            )
+        return value
+
 
 def _allow_name(model: type[LimitsSpec]) -> GetPydanticSchema:
     """Accept a pair's name in place of `model`. A plain union would report every error twice."""
@@ -238,7 +249,8 @@ class PricePart(Part):
         default=None,
         description="How far an edit may move a price, such as `10%`. The operator stops a rollout"
         " while an updated member is further than this from both the last signed price and the"
-        " outdated members' prices. Changing this field restarts no node. Defaults to"
+        " outdated members' prices, and changing this field restarts no node. On a host, the"
+        " member withholds such a price. Defaults to"
         f" `{format_basis_points(MAX_ROLLOUT_CHANGE_BP)}`.",
     )
 

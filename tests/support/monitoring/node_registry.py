@@ -80,7 +80,7 @@ def make_full_registry(journal: Path) -> CollectorRegistry:
         ),
         TransportCollector(Counters(delivered=7, dials=5).snapshot, lambda: ["a", "b"]),
         EpochCollector(lambda: EpochChain([document]), me, lambda: START),
-        PriceAgeCollector(lambda: EpochChain([document])),
+        PriceAgeCollector(lambda: EpochChain([document]), {}.get),
         BacklogCollector(lambda: BACKLOG, lambda: START),
         JournalCollector(journal, JournalUsage),
         StorageCollector(lambda: StorageStatus(database_bytes=9, table_bytes={"prices": 5})),

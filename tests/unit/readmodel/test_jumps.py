@@ -6,7 +6,7 @@ import pytest
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
-from gossip_price.readmodel.archive import FoundPrice
+from gossip_price.readmodel.last_proven import LastProven
 from gossip_price.readmodel.live import Jumps
 from support.protocol.networks import make_network
 
@@ -18,8 +18,9 @@ ONE = 10**18
 class JumpLog:
     """A `Jumps` detector with access to the fields of its log records."""
 
-    def __init__(self, caplog: pytest.LogCaptureFixture, *newest: FoundPrice) -> None:
-        self.jumps = Jumps(newest, lambda: CHAIN, lambda: NETWORK.round(100))
+    def __init__(self, caplog: pytest.LogCaptureFixture) -> None:
+        self._proven = LastProven(lambda: CHAIN, lambda: NETWORK.round(100))
+        self.jumps = Jumps(self._proven.get_prices, lambda: CHAIN, lambda: NETWORK.round(100))
         self._caplog = caplog
 
     def prove(self, index: int, btc: int, eth: int) -> list[dict[str, object]]:
@@ -27,11 +28,9 @@ class JumpLog:
         self._caplog.clear()
         prices = (btc * ONE, eth * ONE)
         round_ = NETWORK.round(index)
-        self.jumps.observe(
-            Diagnostic(
-                DiagnosticKind.PROVEN, epoch=NETWORK.document.hash, round=round_, prices=prices
-            )
-        )
+        event = Diagnostic(DiagnosticKind.PROVEN, NETWORK.document.hash, round_, prices=prices)
+        self.jumps.observe(event)
+        self._proven.observe(event)
         names = ("pair", "pairs", "before", "price", "change")
         return [
             {name: vars(one)[name] for name in names if name in vars(one)}
@@ -80,12 +79,3 @@ def test_only_change_above_ten_percent_is_a_jump(
 def test_late_report_is_ignored(caplog: pytest.LogCaptureFixture) -> None:
     log = JumpLog(caplog)
     assert log.prove(5, 1, 3_000) == log.prove(4, 1, 9_000) == log.prove(6, 1, 3_000) == []
-
-
-def test_detects_jump_across_restart(
-    caplog: pytest.LogCaptureFixture,
-) -> None:
-    rows = NETWORK.rows(NETWORK.signed(0, prices=(60_000 * ONE, 3_000 * ONE)))
-    newest = [FoundPrice(row, NETWORK.document, is_stored=True) for row in rows]
-    (line,) = JumpLog(caplog, *newest).prove(1, 60_000, 60_000)
-    assert line["pair"] == "ETH-USD"

@@ -27,7 +27,7 @@ EVENTS = {
     "the node's own problems": """
         network_file_refused epoch_refused restart_would_fail manifest_invalid protocol_unknown
         journal_damaged journal_dropped poison format1_reports_pending format1_reports_unreadable
-        key_copied key_elsewhere report_damaged round_repeated""",
+        key_copied key_elsewhere report_damaged round_repeated price_withheld""",
     "readiness": """
         key_in_use journal_failed journal_backdated peerstore_not_kept signer_failed signer_error
         signature_dropped clock_stepped""",
@@ -45,7 +45,7 @@ EVENTS = {
         manifest_overridden manifest_ignored manifest_without_sources manifest_needs_restart
         maintenance_failed maintenance_blocked retention_held_back audit_failed left_alone
         sources_ambiguous sources_fragile sources_not_independent member_names_refused
-        history_read_failed""",
+        history_read_failed wait_file_failed""",
 }
 
 

@@ -9,6 +9,7 @@ import msgspec
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.planner import make_next
+from gossip_price.readmodel.last_proven import LastProven
 from gossip_price.telemetry.metrics import PriceAgeCollector
 from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 from support.protocol.networks import PRICE, make_network
@@ -26,12 +27,13 @@ def read(collector: PriceAgeCollector) -> float:
 
 def test_age_is_that_of_the_worst_pair_until_the_pair_is_removed() -> None:
     now = FIRST.start + 50
-    collector = PriceAgeCollector(lambda: CHAIN, wall_s=lambda: now)
+    proven = LastProven(lambda: CHAIN, lambda: now)
+    collector = PriceAgeCollector(lambda: CHAIN, proven.find_round, lambda: now)
 
     def prove(after_s: int, last_price: int) -> float:
         prices = (PRICE,) * PAIRS_SHOWN_MAX + (last_price,)
         round_ = FIRST.start + after_s
-        collector.observe(Diagnostic(DiagnosticKind.PROVEN, FIRST.hash, round_, prices=prices))
+        proven.observe(Diagnostic(DiagnosticKind.PROVEN, FIRST.hash, round_, prices=prices))
         return read(collector)
 
     assert prove(10, 0) == math.inf, "the last pair has never had a price"
@@ -41,8 +43,3 @@ def test_age_is_that_of_the_worst_pair_until_the_pair_is_removed() -> None:
     assert prove(86_400, PRICE) == 30, "a round from a wrong clock hides nothing"
     now = SECOND.start
     assert read(collector) == SECOND.start - FIRST.start - 40
-
-
-def test_restart_keeps_the_age() -> None:
-    restored = [(pair, PRICE, FIRST.start) for pair in PAIRS]
-    assert read(PriceAgeCollector(lambda: CHAIN, restored, lambda: FIRST.start + 70)) == 70

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import Final
@@ -21,7 +21,7 @@ from gossip_price.network.status_response import PROBLEM_CHARS_MAX, StatusEviden
 from gossip_price.ports import Clock
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.trace import trace
-from gossip_price.proofs.types import ProvenRecord, pack_prices
+from gossip_price.proofs.types import ProvenRecord, SourcePrice, pack_prices
 from gossip_price.readmodel.evidence import ID_BYTES, Entry
 
 log = logging.getLogger(__name__)
@@ -42,6 +42,8 @@ REPORTED_MS: Final = 3_600_000
 _OF_REPORTS: Final = (DiagnosticKind.COSIGNED, DiagnosticKind.PROVEN)
 _KINDS: Final = (DiagnosticKind.OBSERVED, DiagnosticKind.ROUND_LOST, *_OF_REPORTS)
 
+_Fetched = tuple[Sequence[Combination], Collection[SourcePrice]]
+"""A round's quotes, and its withheld prices."""
 _Key = tuple[int, bytes]
 """A round and the hash of its epoch."""
 
@@ -65,17 +67,23 @@ class EvidenceRecorder:
         self._clock = clock
         self._thread = ThreadPoolExecutor(1, "evidence")
         self._pending: dict[_Key, Entry] = {}
-        self._fetched: dict[_Key, Sequence[Combination]] = {}
+        self._fetched: dict[_Key, _Fetched] = {}
         self._fetched_pairs = 0
         self._changed = asyncio.Event()
         self._is_batch_full = asyncio.Event()
         self._problem: str | None = None
         self._shown_until_ms = self._quiet_until_ms = self._failures = 0
 
-    def take_quotes(self, epoch: bytes, round_: int, *outcomes: Combination) -> None:
-        """Record what the sources returned for a round."""
+    def take_quotes(
+        self,
+        epoch: bytes,
+        round_: int,
+        *outcomes: Combination,
+        withheld: Collection[SourcePrice] = (),
+    ) -> None:
+        """Record what the sources returned for a round, and which prices were withheld."""
         if self._get_entry(epoch, round_):
-            self._fetched[round_, epoch] = outcomes
+            self._fetched[round_, epoch] = outcomes, withheld
             self._fetched_pairs += sum(len(outcome.plan.pairs) for outcome in outcomes)
             if self._fetched_pairs >= BATCH_PAIRS or len(self._fetched) >= FETCHED_MAX // 2:
                 self._is_batch_full.set()
@@ -153,12 +161,10 @@ class EvidenceRecorder:
         except Exception as error:  # noqa: BLE001  # even a bug here must not stop the signing
             self._report(f"internal error: {error!r}")
 
-    def _write(
-        self, entries: dict[_Key, Entry], fetched: dict[_Key, Sequence[Combination]]
-    ) -> None:
+    def _write(self, entries: dict[_Key, Entry], fetched: dict[_Key, _Fetched]) -> None:
         encode = msgspec.msgpack.encode
-        for key, outcomes in fetched.items():
-            steps = trace(*outcomes).items()
+        for key, (outcomes, withheld) in fetched.items():
+            steps = trace(*outcomes, withheld=withheld).items()
             entries[key].steps = {name: msgspec.Raw(encode(step)) for name, step in steps}
         self.file.append([(round_, encode(one)) for (round_, _), one in entries.items()])
 

@@ -1,23 +1,21 @@
 """Logs and counts large jumps between consecutive proven prices of a pair.
 
-A quorum signs any price that its sources agree on. If all members use one source and it returns the
-bitcoin price for ETH-USD, the wrong price is validly signed. Jump detection only alerts operators
-and never affects signing.
+If all members use one source and it keeps returning the bitcoin price for ETH-USD, the wrong price
+is validly signed. This warning only alerts operators, and covers smaller jumps than those that
+`pricing.price_check` withholds.
 """
 
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from fractions import Fraction
-from itertools import compress
 from typing import Final
 
 from gossip_price.core.events import Diagnostic, DiagnosticKind
 from gossip_price.core.observations import select_listed
 from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.proof import format_price
-from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.horizon import NewestRound
 
 #: A relative change above this is a jump. Liquid markets move this far within minutes only once in
@@ -30,18 +28,18 @@ log = logging.getLogger(__name__)
 class Jumps:
     """Detects jumps by comparing each proven price with the previous one of its pair.
 
-    `newest` are the latest prices from before the restart. They matter because a restart often
-    comes with a change of source. `wall_s` is the clock.
+    `get_proven` returns the last proven prices, which must not include a report before `observe`
+    has had it. `wall_s` is the clock.
     """
 
     def __init__(
         self,
-        newest: Iterable[FoundPrice],
+        get_proven: Callable[[], Mapping[str, int]],
         get_chain: Callable[[], EpochChain],
         wall_s: Callable[[], float],
     ) -> None:
         self._get_chain = get_chain
-        self._prices = {one.row.pair: one.row.price for one in newest}
+        self._get_proven = get_proven
         self._round = NewestRound(wall_s)
         self._wall_s = wall_s
         self._counts: dict[str, int] = {}
@@ -66,13 +64,12 @@ class Jumps:
         pairs = document.listed_pairs
         prices = select_listed(document, diagnostic.prices)
         numerator, denominator = JUMP_SHARE.as_integer_ratio()
-        changes = zip(pairs, map(self._prices.get, pairs, prices), prices, strict=False)
+        changes = zip(pairs, map(self._get_proven().get, pairs, prices), prices, strict=False)
         jumped = {
             pair: (before, price)
             for pair, before, price in changes
             if abs(price - before) * denominator > before * numerator and price
         }
-        self._prices.update(compress(zip(pairs, prices, strict=False), prices))
         for pair in jumped:
             self._counts[pair] = self._counts.get(pair, 0) + 1
             self._latest_s[pair] = self._wall_s()

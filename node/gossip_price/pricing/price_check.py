@@ -1,0 +1,234 @@
+"""Withhold a finished price that is far from its pair's last proven one.
+
+More members do not help if all read the same wrong number. A jump therefore waits until it has
+lasted, and the first price after an edit waits until the user has confirmed it. This is the only
+pricing rule that depends on the past. docs/reference/pricing.md states it for users.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from decimal import Decimal
+from typing import NamedTuple
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from gossip_price.markets.plan import Plan
+from gossip_price.markets.price_policy import JUMP_DELAY_S, MAX_JUMP_BP, UNBOUNDED, shorten
+from gossip_price.markets.readings import digest_readings
+from gossip_price.parsing.durations import format_duration
+from gossip_price.pricing.reasons import Reason
+from gossip_price.proofs.types import PRICE_DECIMALS, SourcePrice
+
+
+class PairRules(NamedTuple):
+    """What the check takes from a pair's settings. `reading` is from `digest_readings`."""
+
+    reading: str
+    max_jump_bp: int = MAX_JUMP_BP
+    jump_delay_s: int = JUMP_DELAY_S
+    #: The pairs from which this one is derived, directly or not.
+    components: tuple[str, ...] = ()
+
+
+class Query(NamedTuple):
+    """The current round. A probe is a query outside a round, whose prices are not signed."""
+
+    round: int
+    interval_s: int
+    is_probe: bool = False
+
+
+class Wait(Struct, frozen=True):
+    """A pair's latest `price`, obtained with `reading`, and the `proven` one that it is far from.
+
+    Waits are stored, so a new field needs a default.
+    """
+
+    reason: Reason
+    first_round: int
+    reading: str
+    price: int
+    proven: int
+    #: How long a jump must last, how long it has, and the round up to which that is counted.
+    delay_s: int = 0
+    lasted_s: int = 0
+    counted_round: int | None = None
+    #: The price is no longer withheld. It stays here, because other members may still be waiting.
+    is_over: bool = False
+
+    def is_same(self, other: Wait) -> bool:
+        """Return whether both are states of one wait."""
+        return (self.first_round, self.reading) == (other.first_round, other.reading)
+
+
+class CheckState(Struct, frozen=True):
+    """All that the check remembers, by pair. `trusted` has the readings that are no edit."""
+
+    trusted: dict[str, str] = {}
+    waits: dict[str, Wait] = {}
+
+
+class Review(NamedTuple):
+    """The next state, and the failure to report in place of each withheld price."""
+
+    state: CheckState
+    withheld: dict[str, SourcePrice]
+
+
+def make_rules(plan: Plan) -> dict[str, PairRules]:
+    """Return the rules of the plan's pairs."""
+    rules = {}
+    for pair, reading in digest_readings(plan).items():
+        bounds = plan.bounds.get(pair, UNBOUNDED)
+        rules[pair] = PairRules(
+            reading,
+            max_jump_bp=bounds.max_jump or MAX_JUMP_BP,
+            jump_delay_s=bounds.jump_delay or JUMP_DELAY_S,
+            components=tuple(sorted(plan.list_components(pair) - {pair})),
+        )
+    return rules
+
+
+def review(
+    state: CheckState,
+    query: Query,
+    *,
+    prices: Mapping[str, int],
+    proven: Mapping[str, int],
+    rules: Mapping[str, PairRules],
+    max_edit_bp: int | None,
+) -> Review:
+    """Check the price of each pair in `rules`, which is 0 if the sources gave none.
+
+    `proven` has the last proven prices. Edits are not checked if `max_edit_bp` is None.
+    """
+    trusted = dict(state.trusted)
+    waits = dict(state.waits)
+    withheld = {}
+    for pair, own in rules.items():
+        price = prices[pair]
+        # A pair's first reading is no edit, even if it gives no price.
+        is_edited = trusted.setdefault(pair, own.reading) != own.reading
+        before = waits.pop(pair, None)
+        # A wait can outlast the journal's prices.
+        reference = proven.get(pair, before.proven if before else 0)
+
+        if not price:
+            if before and (is_edited or before.reason is Reason.JUMP):
+                waits[pair] = before  # an outage ends no wait, but a revert does
+            continue
+        if not reference:
+            continue
+
+        wait = None
+        if is_edited and max_edit_bp is not None:
+            found = Wait(Reason.EDIT, query.round, own.reading, price, reference)
+            wait = _check_edit(found, before, max_edit_bp)
+        if wait is None and _is_far(price, reference, own.max_jump_bp):
+            found = Wait(Reason.JUMP, query.round, own.reading, price, reference)
+            wait = _count_jump(found, before, query, own)
+        if wait is not None:
+            waits[pair] = wait
+            if not wait.is_over:
+                withheld[pair] = _fail(pair, wait.reason, describe_wait(pair, wait))
+
+    if withheld:
+        withheld |= _withhold_derived(withheld, prices, rules)
+    if not query.is_probe:
+        for pair, own in rules.items():
+            if prices[pair] and pair not in withheld:
+                trusted[pair] = own.reading
+    return Review(CheckState(trusted, waits), withheld)
+
+
+def accept(state: CheckState, accepted: Mapping[str, Wait]) -> CheckState:
+    """End the waits that the user has accepted, for the price that the user saw in each."""
+    trusted = dict(state.trusted)
+    waits = dict(state.waits)
+    for pair, seen in accepted.items():
+        wait = waits.get(pair)
+        if wait is not None and wait.is_same(seen) and not wait.is_over:
+            trusted[pair] = seen.reading
+            # A price that is far from the accepted one is then a new jump.
+            waits[pair] = replace(seen, reason=Reason.JUMP, is_over=True)
+    return CheckState(trusted, waits)
+
+
+def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:
+    """Forget all other pairs."""
+    return CheckState(
+        trusted={pair: reading for pair, reading in state.trusted.items() if pair in pairs},
+        waits={pair: wait for pair, wait in state.waits.items() if pair in pairs},
+    )
+
+
+def describe_wait(pair: str, wait: Wait) -> str:
+    """Return both prices, and what ends the wait."""
+    prices = f"{show_price(wait.price)}, too far from the last proven {show_price(wait.proven)}"
+    command = f"`gossip-price accept {pair}`"
+    if wait.reason is Reason.EDIT:
+        return (
+            f"the edited sources give {prices} (maxRolloutChange); revert the edit, or confirm it"
+            f" with {command}"
+        )
+    return (
+        f"the sources give {prices} (maxJump); wait until that has lasted"
+        f" {format_duration(wait.delay_s)}, or confirm it with {command}"
+    )
+
+
+def show_price(units: int) -> str:
+    """Format a price for a message."""
+    return shorten(Decimal(units).scaleb(-PRICE_DECIMALS))
+
+
+def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:
+    """Return the wait of an edited pair, or None if its price confirms the edit."""
+    is_far = _is_far(found.price, found.proven, limit_bp)
+    if before is None or before.reason is not Reason.EDIT or before.reading != found.reading:
+        return found if is_far else None
+    # A market that drifts to the old price does not prove the edit right.
+    if is_far or found.proven == before.proven:
+        return replace(found, first_round=before.first_round)
+    return None
+
+
+def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules) -> Wait:
+    """Return the wait of a pair whose price has jumped, with the time that it has lasted."""
+    wait = found
+    # One wrong answer must not inherit the time that another price has lasted.
+    is_lasting = before and not _is_far(found.price, before.price, rules.max_jump_bp)
+    if before and before.reason is Reason.JUMP and is_lasting:
+        wait = replace(before, reading=found.reading, price=found.price, proven=found.proven)
+
+    if not (query.is_probe or wait.is_over):
+        passed_s = 0 if wait.counted_round is None else query.round - wait.counted_round
+        # No outage, restart or clock step may shorten a wait.
+        added_s = max(0, min(passed_s, query.interval_s))
+        wait = replace(wait, lasted_s=wait.lasted_s + added_s, counted_round=query.round)
+    is_over = wait.is_over or wait.lasted_s >= rules.jump_delay_s
+    return replace(wait, delay_s=rules.jump_delay_s, is_over=is_over)
+
+
+def _withhold_derived(
+    withheld: Mapping[str, SourcePrice], prices: Mapping[str, int], rules: Mapping[str, PairRules]
+) -> dict[str, SourcePrice]:
+    derived = {}
+    for pair, own in rules.items():
+        component = next((withheld[one] for one in own.components if one in withheld), None)
+        if component is not None and prices[pair] and pair not in withheld:
+            detail = f"component {component.pair} is withheld: {component.detail}"
+            derived[pair] = _fail(pair, component.reason, detail)
+    return derived
+
+
+def _fail(pair: str, reason: str, detail: str) -> SourcePrice:
+    return SourcePrice(pair, 0, reason=reason, detail=detail)
+
+
+def _is_far(one: int, other: int, limit_bp: int) -> bool:
+    """Return whether the higher price exceeds the lower by more than the limit."""
+    low, high = (one, other) if one < other else (other, one)
+    return (high - low) * 10_000 > low * limit_bp

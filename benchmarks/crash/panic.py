@@ -95,7 +95,7 @@ class Panic:
         sources = PRICE.sources
         limit = PRICE.max_deviation
         exchanges = Exchanges(NAMES, self._list_markets, self._coins)
-        observed, age_s = replay(exchanges, scenario, PRICE.min_sources, limit)
+        observed, age_s, _ = replay(exchanges, scenario, PRICE.min_sources, limit)
         rounds = [one for coin in self._coins for one in observed[f"{coin}-USD"]]
         lost = {
             bp: statistics.mean(not compute_price(one, QUORUM, bp) for one in rounds)

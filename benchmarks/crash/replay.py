@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -63,10 +63,14 @@ class Exchanges(NamedTuple):
 
 
 class Observed(NamedTuple):
-    """The members' prices in each round by pair, and the 99th percentile of their quotes' age."""
+    """The members' prices in each round by pair, and the 99th percentile of their quotes' age.
+
+    `rounds` has the same prices by round and member, with 0 for none.
+    """
 
     prices: dict[str, list[list[int]]]
     age_s: float
+    rounds: list[list[Mapping[str, int]]]
 
 
 def serve_trades(trades: Trades, names: Sequence[str], start_s: int) -> Exchanges:
@@ -121,4 +125,5 @@ def replay(
         pair: [[one.prices[pair] for one in seen if one.prices[pair]] for seen in rounds]
         for pair in pairs
     }
-    return Observed(prices, max(0, ages_s[len(ages_s) * 99 // 100]))
+    by_member: list[list[Mapping[str, int]]] = [[one.prices for one in seen] for seen in rounds]
+    return Observed(prices, max(0, ages_s[len(ages_s) * 99 // 100]), by_member)

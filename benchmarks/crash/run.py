@@ -16,6 +16,7 @@ from itertools import groupby
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from jumps import LIMITS_BP, measure_withheld
 from lending import report_lending
 from panic import NAMES, PRICE, report_panic
 from quiet import report_quiet
@@ -82,7 +83,7 @@ def report(hour: Hour, scenarios: Sequence[Scenario]) -> None:
         f"{'lost at maxDeviation':37}{limits}   longest gap  error: median, 99%, largest  age, 99%"
     )
     replays = list(map(hour.replay, scenarios))
-    for scenario, (observed, age_s) in zip(scenarios, replays, strict=True):
+    for scenario, (observed, age_s, _) in zip(scenarios, replays, strict=True):
         medians = list_medians(hour.trades, hour.start_s, scenario.interval_s)
         by_limit = [
             {
@@ -115,6 +116,16 @@ def report(hour: Hour, scenarios: Sequence[Scenario]) -> None:
         shown = ", ".join(f"{coin} {excess[coin]:.0%}" for coin in worst)
         print(f"latest price above the median with {interval_s} s rounds, at most: {shown}")
     report_bands(replays[0].prices, list(medians))
+    report_withheld(scenarios, replays)
+
+
+def report_withheld(scenarios: Sequence[Scenario], replays: Sequence[Observed]) -> None:
+    """Print the share of the prices that the check against the last proven price costs."""
+    limits = "".join(f"{limit // 100:>7}%" for limit in LIMITS_BP)
+    print(f"{'withheld at maxJump':37}{limits}")
+    for scenario, observed in zip(scenarios, replays, strict=True):
+        shares = (measure_withheld(observed, scenario.interval_s, limit) for limit in LIMITS_BP)
+        print(f"{scenario.label}{''.join(f'{share:8.2%}' for share in shares)}")
 
 
 def report_mean(hour: Hour, scenario: Scenario) -> float:
@@ -122,7 +133,7 @@ def report_mean(hour: Hour, scenario: Scenario) -> float:
     losses = []
     ages_s = []
     for seed in range(RUNS):
-        observed, age_s = hour.replay(scenario._replace(seed=seed))
+        observed, age_s, _ = hour.replay(scenario._replace(seed=seed))
         rounds = (one for pair in omit_edges(list(observed)) for one in observed[pair])
         losses.append(
             statistics.mean(not compute_price(one, QUORUM, DEVIATIONS_BP[0]) for one in rounds)
@@ -139,7 +150,7 @@ def report_mean(hour: Hour, scenario: Scenario) -> float:
 def report_size(hour: Hour, coins: int) -> float:
     """Print the losses with so many coins and 60 s rounds, and return that at the widest limit."""
     repeated = hour._replace(trades=repeat_coins(hour.trades, coins))
-    observed, age_s = repeated.replay(Scenario("no failures"))
+    observed, age_s, _ = repeated.replay(Scenario("no failures"))
     rounds = [one for pair in omit_edges(list(observed)) for one in observed[pair]]
     lost = {
         limit: statistics.mean(not compute_price(one, QUORUM, limit) for one in rounds)

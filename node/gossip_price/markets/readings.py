@@ -79,14 +79,14 @@ def _describe_reading(source: Source, pair: str) -> dict[str, object]:
     reading |= {name: getattr(source, name) for name in _SOURCE_FIELDS}
     reading["aliases"] = _select_aliases(source.aliases, symbols)
     if source.stream:
-        reading["stream"] = _describe_stream(source.stream, symbols)
+        reading["stream"] = _describe_stream(source, source.stream, symbols)
     return reading
 
 
-def _describe_stream(stream: Stream, symbols: Collection[str]) -> dict[str, object]:
+def _describe_stream(source: Source, stream: Stream, symbols: Collection[str]) -> dict[str, object]:
+    aliases = source.aliases if stream.aliases is None else stream.aliases
     described = {name: getattr(stream, name) for name in _STREAM_FIELDS}
-    if stream.aliases is not None:
-        described["aliases"] = _select_aliases(stream.aliases, symbols)
+    described["aliases"] = _select_aliases(aliases, symbols)
     return described
 
 

@@ -108,6 +108,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_RETENTION": "365d",
         "GP_JOURNAL_MAX_SIZE": "2Gi",
         "GP_EVIDENCE_MAX_SIZE": "1Mi",
+        "GP_MAX_ROLLOUT_CHANGE": "7%",
         "GP_FORCE_HANDOVER": "0x" + "AB" * 32,
     }
     settings = load_settings(environ | given)
@@ -130,6 +131,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     assert settings.derived == {"ETH-BTC": ("ETH-USD", "BTC-USD"), "USD-ETH": ("ETH-USD",)}
     assert settings.pyth_feeds == ("ETH-USD:6", "BTC-USD")
     assert settings.pyth_grid_s == 60
+    assert settings.max_edit_bp == 700
     assert settings.weights is Weights.VOLUME
     assert settings.read_source_proxy() == PROXY
     assert settings.source_ca_file == Path(certifi.where())

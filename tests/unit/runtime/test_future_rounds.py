@@ -202,6 +202,8 @@ async def test_event_id_from_the_future_gives_a_gap_and_then_new_rounds(node: Wi
 
 async def test_deviations_and_jumps_follow_the_correction(node: WiredNode) -> None:
     set_clock(node, 2)
+    node.site.poll()
+    assert node.site.last_proven.get_prices()[ETH] == 10**18
     jumps = node.site.get_jumps()[ETH]
     member = NETWORK.document.addresses[0]
     about: Any = {"epoch": NETWORK.document.hash, "round": NETWORK.round(2), "member": member}

@@ -1,0 +1,63 @@
+"""A wrong edit on one server never reaches the feed. `one_server.py` says what is replaced."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+
+from e2e.one_server import open_outside, open_server
+from e2e.waiting import eventually
+
+HEADING = "Confirm a withheld price"
+
+
+def make_manifest(server, scale):
+    """Scale the source of ETH-USD. BTC-USD keeps the rounds, and thus a rotation, going."""
+    manifest = server.outside.read_manifest(5)
+    source = manifest.partition("sources: [")[2].partition("]\n")[0]
+    scaled = source.replace('"local"', f'"edited", "scale": {scale}')
+    manifest = manifest.replace(source, f"{source}, {scaled}")
+    manifest = manifest.replace("minPrice: 10}", "sources: [edited]}")
+    return f"{manifest}    - {{name: BTC-USD, sources: [local]}}\n"
+
+
+def edit(server, scale):
+    (server.directory / "config" / "manifest.yaml").write_text(make_manifest(server, scale))
+    server.run("docker compose restart node")
+
+
+def wait_for_rounds(server):
+    """Wait until the network has stored two more rounds."""
+    statement = (
+        f"SELECT count(*) > 1 FROM prices WHERE pair = 'BTC-USD' AND round > {int(time.time())}"
+    )
+    eventually("two rounds are stored", lambda: server.query(statement) == ["t"], deadline_s=180)
+
+
+@pytest.mark.long
+def test_doubled_price_never_reaches_the_feed_and_an_accepted_correction_does(tmp_path):
+    with open_outside() as outside, open_server("acme", tmp_path, outside) as server:
+        server.create(make_manifest(server, 1))
+        server.deploy("ETH-USD")
+        server.push_every_round()
+        _, first = server.read_feed()
+
+        edit(server, 2)
+        server.wait_for_status("withholds a price", "revert the edit")
+        server.run("./manage rotate")
+        wait_for_rounds(server)
+        server.follow(HEADING, "too far from the last proven")
+        assert server.read_feed()[1] == pytest.approx(first, rel=0.1)
+
+        edit(server, 1)
+        server.wait_for_update(time.time())
+        (highest,) = server.query("SELECT max(price) FROM prices WHERE pair = 'ETH-USD'")
+        assert float(highest) * 10**8 == pytest.approx(first, rel=0.1)
+
+        edit(server, 100)
+        wait_for_rounds(server)
+        assert server.read_feed()[1] == pytest.approx(first, rel=0.1)
+        server.follow(HEADING, "is accepted in place of", number=1)
+        server.wait_for_update(time.time())
+        assert server.read_feed()[1] == pytest.approx(100 * first, rel=0.1)

@@ -1,0 +1,296 @@
+"""A member withholds a jump until it has lasted, and an edit's price until it is confirmed."""
+
+import os
+
+import pytest
+
+from gossip_price.proofs.types import PRICE_MAX
+from support.sources.guarded_member import ACME, ETH, ONE, GuardedMember, make_spec
+
+DOUBLED = make_spec({"scale": 2})
+
+
+@pytest.fixture
+async def member(tmp_path):
+    """A sole member with 60 s rounds, which has signed ACME-USD at 1."""
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec())
+    assert await member.offer(1) == [1]
+    return member
+
+
+def add_derived(spec):
+    spec["pairs"][0]["band"] = True
+    spec["pairs"].append({"name": "ACME-ETH", "band": True, "maxJump": "9999999%"})
+    spec["price"]["derived"] = {"ACME-ETH": [ACME, ETH]}
+    return spec
+
+
+# --- Jumps ---
+
+
+@pytest.mark.parametrize(
+    ("offered", "signed"),
+    [
+        ([5, 1, 0.2], [5, 1, 0.2]),
+        ([5.001, 1, 0.1999], [None, 1, None]),
+        ([100, 100, 100, 100], [None, None, 100, 100]),
+        ([100, 110, 90], [None, None, 90]),
+        ([100, 100, 1, 100, 100, 100], [None, None, 1, None, None, 100]),
+        ([10, 10, 1000, 1000, 1000], [None, None, None, None, 1000]),
+        ([10, None, None, None, 10, 10], [None, None, None, None, None, 10]),
+    ],
+    ids=["the limit", "beyond", "lasting", "moving", "twice", "a second jump", "an outage"],
+)
+async def test_jump_is_signed_once_it_has_lasted(member, offered, signed):
+    assert await member.offer(*offered) == signed
+
+
+@pytest.mark.parametrize(("delay", "rounds"), [("1s", 1), ("60s", 1), ("61s", 2), ("10m", 10)])
+async def test_delay_is_rounded_up_to_whole_rounds(member, delay, rounds):
+    await member.start(make_spec(limits={"maxJump": "10%", "jumpDelay": delay}))
+    assert await member.offer(*[1.2] * (rounds + 1)) == [None] * rounds + [1.2]
+
+
+async def test_restarts_and_clock_steps_neither_reset_nor_shorten_a_wait(member):
+    member.market["ACME"] = 10
+    await member.start(may_probe=True)
+    assert ACME in member.guard.withheld, "it shows before the first round"
+    assert await member.offer(10) == [None]
+    for _ in range(3):
+        await member.start(may_probe=True)
+        assert ACME not in await member.observe(), "the same round counts once"
+    member.now_s -= 86_400
+    assert await member.offer(10) == [None]
+    member.now_s += 7 * 86_400
+    await member.start(may_probe=True)
+    assert await member.offer(10, 10) == [None, 10]
+
+
+async def test_member_keeps_observing_while_the_others_wait(member):
+    member.market["ACME"] = 10
+    seen = []
+    for others in (1.01, 1.02, 1.03, 1.04):
+        member.now_s += 60
+        seen.append((await member.observe()).get(ACME))
+        member.proven[ACME] = int(others * ONE)
+    assert seen == [None, None, 10 * ONE, 10 * ONE]
+
+
+async def test_band_and_derived_pair_follow_the_withheld_pair(member):
+    await member.start(add_derived(make_spec()))
+    assert len(await member.run_round()) == 7
+    assert await member.run_round(ACME=10) == {ETH: 2000}
+    assert "component ACME-USD is withheld" in member.guard.withheld["ACME-ETH"].detail
+    await member.run_round()
+    assert len(await member.run_round()) == 7
+
+
+async def test_nothing_is_checked_without_a_proven_price(member):
+    member.proven.clear()
+    await member.start(DOUBLED)
+    assert await member.offer(100, 110) == [200, 220]
+
+
+@pytest.mark.parametrize("spec", [make_spec(), DOUBLED], ids=["jump", "edit"])
+async def test_wait_outlasts_the_journals_prices(member, spec):
+    await member.start(spec)
+    assert await member.offer(10) == [None]
+    member.proven.clear()
+    await member.start()
+    assert await member.offer(10) == [None]
+
+
+async def test_largest_price_survives_in_the_file(member):
+    largest = PRICE_MAX // ONE
+    await member.offer(largest, largest)
+    await member.start()
+    assert await member.offer(largest) == [pytest.approx(largest)]
+
+
+# --- Edits ---
+
+
+async def test_edit_waits_however_the_market_drifts_until_it_is_reverted(member):
+    await member.start(DOUBLED)
+    assert await member.offer(1, 1, 1, 1, None, 0.5) == [None] * 6
+    await member.start()
+    assert await member.run_round(ETH=1200) == {ETH: 1200}
+    await member.start(make_spec())
+    assert await member.offer(0.8) == [0.8]
+
+
+@pytest.mark.parametrize(
+    ("scale", "limit", "is_signed"),
+    [("1.05", None, True), ("1.051", None, False), ("0.952", None, False), ("1.2", "20%", True)],
+)
+async def test_edit_within_the_limit_is_checked_once(member, scale, limit, is_signed):
+    await member.start(make_spec({"scale": scale}, maxRolloutChange=limit))
+    assert list(map(bool, await member.offer(1, 2))) == [is_signed] * 2
+
+
+async def test_further_edit_within_the_limit_ends_the_wait(member):
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
+    await member.start(make_spec({"scale": "1.01"}))
+    assert await member.offer(1) == [1.01]
+
+
+async def test_newer_proven_price_ends_the_wait_only_within_the_limit(member):
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
+    member.proven[ACME] = int(1.5 * ONE)
+    assert await member.offer(1, 0.75) == [None, None]
+    member.proven[ACME] = int(1.51 * ONE)
+    assert await member.offer(0.75) == [1.5]
+
+
+async def test_edit_during_an_outage_is_checked_when_the_source_returns(tmp_path):
+    member = GuardedMember(tmp_path)
+    member.proven[ACME] = ONE
+    await member.start(make_spec())
+    assert await member.offer(None) == [None]
+    await member.start(DOUBLED)
+    assert await member.offer(None, 1) == [None, None]
+
+
+async def test_probe_confirms_no_edit(member):
+    member.proven.clear()
+    await member.start(DOUBLED, may_probe=True)
+    member.proven[ACME] = ONE  # from another member
+    assert await member.offer(1) == [None]
+
+
+async def test_revert_restores_a_derived_pair_that_the_edit_did_not_move(member):
+    await member.start(add_derived(make_spec()))
+    await member.run_round()
+    await member.start(add_derived(make_spec({"scale": 2}, {"scale": 2})))
+    assert await member.run_round() == {}
+    await member.start(add_derived(make_spec()))
+    assert len(await member.run_round(ACME=0.5)) == 7
+
+
+async def test_member_under_an_operator_checks_only_jumps(member):
+    await member.start(DOUBLED, checks_edits=False)
+    assert await member.offer(1, 100) == [2, None]
+
+
+async def test_first_start_with_an_older_journal_is_no_edit(member):
+    member.files.path.unlink()
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [2]
+
+
+@pytest.mark.parametrize("content", [b"", b'{"trusted": [', b'{"waits": 1}', b'{"\xff": "\xff'])
+async def test_damaged_file_does_not_release_an_edit(member, content, caplog):
+    await member.start(DOUBLED)
+    await member.run_round()
+    member.files.path.write_bytes(content)
+    await member.start()
+    assert await member.run_round() == {ETH: 2000}
+    assert "wait_file_failed" in caplog.messages
+
+
+async def test_unwritable_file_costs_no_price(member, caplog):
+    member.files.path.unlink()
+    member.files.path.mkdir()
+    assert await member.offer(10, 10, 10) == [None, None, 10]
+    assert caplog.messages.count("wait_file_failed") == 1
+
+
+async def test_file_is_written_only_for_a_wait_or_an_edit_and_forgets_removed_pairs(member):
+    member.files.path.unlink()
+    await member.offer(1.1, None, 0.9)
+    assert not member.files.path.exists()
+    await member.offer(10)
+    await member.start(make_spec() | {"pairs": make_spec()["pairs"][1:]})
+    await member.run_round()
+    assert ACME not in member.files.path.read_text()
+
+
+# --- The command ---
+
+
+@pytest.mark.parametrize(
+    ("spec", "offered", "end"),
+    [(make_spec(), 100, "has lasted 2m"), (make_spec({"scale": 100}), 1, "revert the edit")],
+    ids=["jump", "edit"],
+)
+async def test_accept_lists_and_ends_a_wait(member, capsys, caplog, spec, offered, end):
+    await member.start(spec)
+    assert await member.offer(offered) == [None]
+    (logged,) = (one.detail for one in caplog.records if one.message == "price_withheld")
+    ((_, shown),) = member.guard.find_problems()
+    assert member.accept() == 0
+    for text in (logged, shown, capsys.readouterr().out):
+        assert "100, too far from the last proven 1 " in text
+        assert end in text
+        assert "gossip-price accept ACME-USD" in text
+
+    assert member.accept("acme-usd") == member.accept() == 0
+    assert capsys.readouterr().out.count("100 is accepted in place of 1") == 2
+    await member.start()
+    assert await member.offer(offered) == [100]
+    assert not list(member.guard.find_problems())
+    assert member.accept() == 0
+    assert capsys.readouterr().out == "no price is withheld\n"
+
+
+async def test_acceptance_covers_only_the_price_and_the_edit_that_the_user_saw(member):
+    await member.start(DOUBLED)
+    await member.offer(1)
+    member.accept(ACME)
+    await member.start(make_spec({"scale": 3}))
+    assert await member.offer(1, 1) == [None, None]
+    member.accept(ACME)
+    assert await member.offer(100, 1) == [None, 3]
+
+
+async def test_acceptance_does_not_cover_a_later_wait(member):
+    await member.offer(100)
+    member.accept(ACME)
+    assert await member.offer(1, 100, 100) == [1, None, None]
+
+
+async def test_revert_during_an_outage_leaves_no_wait(member, capsys):
+    await member.start(DOUBLED)
+    await member.offer(1)
+    await member.start(make_spec())
+    await member.offer(None)
+    member.accept()
+    assert capsys.readouterr().out == "no price is withheld\n"
+
+
+async def test_accept_changes_nothing_if_a_pair_has_no_wait(member, capsys):
+    await member.offer(100)
+    assert member.accept(ACME, ETH) == 2
+    assert "'ETH-USD' has no wait; waiting: ACME-USD" in capsys.readouterr().err
+    assert await member.offer(100) == [None]
+
+
+async def test_accept_reaches_every_node_of_up(tmp_path, capsys):
+    up = GuardedMember(tmp_path)
+    assert up.accept() == 2
+    assert "set --data to the directory of its journal" in capsys.readouterr().err
+    members = [GuardedMember(tmp_path / f"node-{number}") for number in (1, 2)]
+    for member in members:
+        await member.start(make_spec())
+        await member.run_round()
+        await member.run_round(ACME=100, ETH=20)
+    assert up.accept(ACME) == up.accept(ETH) == 0
+    assert [await one.run_round() for one in members] == [{ACME: 100, ETH: 20}] * 2
+
+
+async def test_acceptance_is_readable_by_the_node_and_follows_no_link(member, tmp_path):
+    await member.offer(100)
+    target = tmp_path / "other"
+    target.write_text("{}")
+    accepted = tmp_path / "journal.sqlite.waits.accepted"
+    accepted.symlink_to(target)
+    umask = os.umask(0o077)
+    try:
+        assert member.accept(ACME) == 0
+    finally:
+        os.umask(umask)
+    assert target.read_text() == "{}"
+    assert accepted.stat().st_mode & 0o777 == 0o644

@@ -52,6 +52,7 @@ _ORDER: Final = (
 _CONTAINERS: Final = (
     "test_compose",
     "test_one_server",
+    "test_one_server_edits",
     "test_one_server_pool",
     "test_one_server_recovery",
     "test_publishing",

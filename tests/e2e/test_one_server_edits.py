@@ -29,10 +29,13 @@ def edit(server, scale):
 
 def wait_for_rounds(server):
     """Wait until the network has stored two more rounds."""
-    statement = (
-        f"SELECT count(*) > 1 FROM prices WHERE pair = 'BTC-USD' AND round > {int(time.time())}"
-    )
-    eventually("two rounds are stored", lambda: server.query(statement) == ["t"], deadline_s=180)
+    now_s = time.time()
+
+    def count_rounds():
+        rounds = server.query("SELECT round FROM prices WHERE pair = 'BTC-USD'")
+        return sum(int(round_) > now_s for round_ in rounds)
+
+    eventually("two rounds are stored", lambda: count_rounds() >= 2, deadline_s=180)
 
 
 @pytest.mark.long

@@ -126,8 +126,6 @@ def test_up_checks_the_edits_of_its_manifest(tmp_path, api):
             return {event["node"] for event in events if event["event"] == "price_withheld"}
 
         network.wait_for(lambda events: len(list_withholding(events)) == 4, "four waits")
-        # Each member logs its wait just before it saves it.
-        network.wait_for_stored(1, after=len(network.events))
         accepted = run_command("accept", ACME, "--data", str(tmp_path / "data"))
         assert accepted.stdout.count("0.9 is accepted in place of 0.45") == 4
         assert network.wait_for_event("price_jumped")["price"] == "0.9"

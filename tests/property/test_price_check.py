@@ -5,6 +5,7 @@ the members' observations are combined by the protocol's rule.
 """
 
 import math
+import os
 import random
 from decimal import Decimal
 
@@ -12,6 +13,8 @@ import pytest
 
 from gossip_price.core.observations import compute_price
 from support.sources.guarded_member import ACME, ETH, ONE, GuardedMember, make_spec
+
+SEEDS = range(int(os.environ.get("CHECK_SEEDS", "24")))
 
 
 def is_far(one, other, ratio):
@@ -34,7 +37,7 @@ async def disturb(rng, member):
     return observed.get(ACME, 0)
 
 
-@pytest.mark.parametrize("seed", range(24))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_no_brief_jump_is_signed_and_every_lasting_one_is(tmp_path, seed):
     rng = random.Random(seed)  # noqa: S311  # not for secrets
     interval_s, delay_s = rng.choice([(30, None), (45, None), (600, None), (5, 12), (60, 60)])
@@ -78,7 +81,7 @@ async def test_no_brief_jump_is_signed_and_every_lasting_one_is(tmp_path, seed):
     assert lasting
 
 
-@pytest.mark.parametrize("seed", range(24))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_edit_is_signed_only_if_small_or_accepted_and_other_changes_cost_nothing(
     tmp_path, seed
 ):

@@ -101,12 +101,12 @@ class PriceGuard:
             rules=self._rules,
             max_edit_bp=self._max_edit_bp,
         )
+        self._save()
         for pair, failure in withheld.items():
             if pair not in self.withheld or self.withheld[pair].reason != failure.reason:
                 fields = {"pair": pair, "reason": failure.reason, "detail": failure.detail}
                 log.warning("price_withheld", extra=fields)
         self.withheld = withheld
-        self._save()
 
     def _follow_plans(self, plans: Sequence[Plan]) -> None:
         if plans != self._plans:

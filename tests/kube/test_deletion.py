@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from gossip_price_operator.model.names import STOPPED_EDIT
 from gossip_price_operator.resources.metadata import RETAINED
 from support.kube.kube_api import OWN, Api, eventually, get_condition
 from support.kube.kube_cluster import Cluster
@@ -80,6 +81,36 @@ async def test_deletion_without_operator_retains_keys_and_data_for_adoption(
     for name, held in keys.items():
         assert (await api.get("secrets", name))["data"] == held
     assert await list_claim_uids(api) == claims
+
+
+async def test_recreated_network_keeps_its_stop_until_it_is_forced(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
+) -> None:
+    await api.create("pricenetworks", make_network())
+    await wait_ready(cluster, api)
+    kubelet.moving_text = "99999"
+    pairs = [{"name": "ETH-USD", "maxPrice": 99999}]
+    await api.change("pricenetworks", "eth", {"spec": {"pairs": pairs}})
+    await wait_condition(api, "Stalled", "True", "RolloutStopped")
+    kubelet.started.clear()
+
+    # The operator runs throughout, and can find Deployments that await garbage collection.
+    await cluster.kubectl("delete", "-n", api.namespace, "pn", "eth", "--timeout=20s")
+    await api.create("pricenetworks", make_network(pairs=pairs))
+
+    async def has_no_nodes() -> bool:
+        return not await api.list_names("deployments")
+
+    await eventually("the nodes are deleted", has_no_nodes, 60)
+    await wait_condition(api, "PostgresReady", "True")
+    message = (await wait_condition(api, "Stalled", "True", "RolloutStopped"))["message"]
+    assert "moved a price too far after a change to the limits of ETH-USD" in message
+    assert not [name for name in kubelet.started if "-node-" in name]
+
+    await cluster.kubectl(*message.rpartition("continue with kubectl ")[2].split())
+    await wait_ready(cluster, api)
+    for name in ("eth-epochs", "eth-network"):
+        assert STOPPED_EDIT not in (await api.get("configmaps", name))["metadata"]["annotations"]
 
 
 async def test_deletion_policy_delete_removes_everything(

@@ -6,6 +6,7 @@ node that has the pair without its rules can sign another token's price, or one 
 
 from __future__ import annotations
 
+import hashlib
 import json
 from collections.abc import Collection, Mapping
 from collections.abc import Set as AbstractSet
@@ -13,14 +14,18 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
+from pydantic import BaseModel
+
 from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_bounds import (
     BOUNDED_PAIRS_MAX,
     BOUNDS_BYTES_MAX,
     find_bounds_problems,
     format_bounds,
+    format_limits,
     parse_bounds,
 )
+from gossip_price.markets.price_policy import UNBOUNDED
 from gossip_price.markets.source_mapping import (
     DERIVED_MAX,
     EXCLUSIONS_MAX,
@@ -130,6 +135,38 @@ def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> l
     return [
         pair for pair in pairs if not (old and new and old.describe(pair) == new.describe(pair))
     ]
+
+
+def hash_sources(pricing: Pricing, pair: str) -> str:
+    """Return a hash of where and how a pair is read. Other pairs do not affect it."""
+    rules = _parse(pricing, [pair])
+    if rules is None:
+        return hash_settings(pricing)
+    inputs = {}
+    for one in rules.plan.list_inputs(pair):
+        inputs[one] = (rules.plan.derived.get(one), rules.find_quotes(one))
+    return hash_settings((rules.general.get("GP_WEIGHTS"), inputs))
+
+
+def hash_limits(pricing: Pricing, pair: str) -> str:
+    """Return a hash of the limits of a pair and its inputs. Other pairs do not affect it."""
+    rules = _parse(pricing, [pair])
+    if rules is None:
+        return hash_settings(pricing)
+    inputs = {}
+    for one in rules.plan.list_inputs(pair):
+        inputs[one] = format_limits(rules.plan.bounds.get(one, UNBOUNDED))
+    return hash_settings((rules.general.get("GP_MINSOURCES"), inputs))
+
+
+def hash_settings(value: object) -> str:
+    """Return a hash that is stored, so a field that a later release adds must not change it."""
+    text = json.dumps(value, sort_keys=True, default=_dump_model)
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def _dump_model(model: BaseModel) -> object:
+    return model.model_dump(mode="json", exclude_defaults=True)
 
 
 def keep_rules(

@@ -1,4 +1,4 @@
-"""The waits with which `trial` explains its judgement of a rollout."""
+"""The waits with which `trial` and `kept_stop` explain their judgement of a rollout."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause, format_nodes, make_printable
+from gossip_price_operator.model.stopped_edit import Part, Setting
 from gossip_price_operator.model.values import ROLLOUT_STOPPED, PriceStop, Wait
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.price_check import Gap
@@ -77,6 +78,27 @@ def make_departure_stop(results: Results, nodes: Collection[int]) -> Wait:
     """Describe a stop whose broken members can no longer show that the edit works."""
     finding = f"the edit did not work on {format_nodes(nodes)}, which can no longer be updated"
     return _make_stop(results, finding, [])
+
+
+def make_kept_stop(desired: Desired, settings: Sequence[Setting]) -> Wait:
+    """Describe the settings at which the rollout of an earlier PriceNetwork had stopped."""
+    parts = []
+    for part in (Part.SOURCES, Part.LIMITS):
+        pairs = sorted(setting.pair for setting in settings if setting.part is part)
+        if pairs:
+            parts.append(f"the {part} of {format_pairs(pairs)}")
+    if any(setting.part is Part.IMAGE for setting in settings):
+        parts.append(f"the image {desired.inputs.node_image}")
+    has_moved_price = any(setting.has_moved_price for setting in settings)
+    fault = "moved a price too far" if has_moved_price else "crashed or lacked a price"
+    message = (
+        "no node is created or updated, because a rollout had stopped before this PriceNetwork was"
+        f" recreated or restored: a member {fault} after a change to {' and '.join(parts)}, which"
+        " the spec still has; remedy: revert or correct that change; if it is right, commit the"
+        " following annotation if you deploy from Git, or else continue with"
+        f" {_format_override(desired)}"
+    )
+    return Wait(ROLLOUT_STOPPED, message, is_stalled=True)
 
 
 def _make_stop(

@@ -23,6 +23,7 @@ from gossip_price_operator.cluster.workloads import get_number
 from gossip_price_operator.model import names
 from gossip_price_operator.model.values import LastPrice
 from support.kube.key_cases import KeyCluster
+from support.kube.operator_cases import make_raw
 
 #: TOK and OLD are namesakes of the tokens that the exchange calls TOKEN2 and OLD2.
 MARKETS = {
@@ -175,6 +176,19 @@ class PricingCluster(KeyCluster):
         assert command[:-1] == ["kubectl", "annotate", "--overwrite", "-n", "prices", "pn/eth"]
         name, _, value = command[-1].partition("=")
         self.server.objects[k.NETWORK, "eth"]["metadata"]["annotations"] = {name: value}
+
+    def recreate(self, lingering=()):
+        """Delete the PriceNetwork and apply its spec again, without its annotations.
+
+        Its objects are garbage-collected, except the Deployments of the `lingering` nodes.
+        """
+        objects = self.server.objects
+        deleted = objects.pop((k.NETWORK, "eth"))
+        for (kind, name), live in list(objects.items()):
+            is_owned = kind == k.POD or live["metadata"].get("ownerReferences")
+            if is_owned and not (kind == k.DEPLOYMENT and get_number(live) in lingering):
+                del objects[kind, name]
+        self.server.put(make_raw(spec=deleted["spec"]), manager="kubectl")
 
     def list_events(self, reason):
         events = (self.server.objects[k.EVENT, name] for name in self.server.find(k.EVENT))

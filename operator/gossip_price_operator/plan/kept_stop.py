@@ -1,0 +1,130 @@
+"""Keep a stopped edit from the members of a PriceNetwork that was deleted and created again.
+
+The new PriceNetwork has the old keys, but neither the status that held the stop nor a member with
+which to compare prices. The stop is therefore also recorded with the epochs:
+
+1. While a rollout is stopped, the record gets the *stopped settings*: what the edit changed for the
+   pairs at stake. Those of earlier edits in the same stop remain.
+2. Another PriceNetwork that has any of them creates and updates no node.
+3. The record is removed when the stop ends, or when the user overrides it.
+
+Other settings, such as a memory limit, are not recorded. They give no wrong price, and a recreated
+network has no working member to protect from them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+from gossip_price_operator.model.pair_rules import (
+    hash_limits,
+    hash_settings,
+    hash_sources,
+    list_changed,
+)
+from gossip_price_operator.model.stopped_edit import Part, Setting, StoppedEdit
+from gossip_price_operator.model.values import (
+    ROLLOUT_STOPPED,
+    Observed,
+    PriceStop,
+    Pricing,
+    Wait,
+    Workload,
+)
+from gossip_price_operator.plan.desired import Desired, group_nodes
+from gossip_price_operator.plan.results import Results
+from gossip_price_operator.plan.trial import Trial
+from gossip_price_operator.plan.trial_messages import make_kept_stop
+
+#: The most pairs that are recorded for one edit. A mistake that affects more is common to them.
+_PAIRS_MAX: Final = 32
+#: The most settings in the record, which drops the oldest first.
+_SETTINGS_MAX: Final = 128
+
+
+def find_kept_stop(desired: Desired, observed: Observed) -> Wait | None:
+    """Return a stop if nodes would get settings at which an earlier PriceNetwork had stopped."""
+    record = observed.stopped_edit
+    if record is None or desired.is_forced or not _is_being_recreated(desired, observed, record):
+        return None
+    wanted = [setting for setting in record.settings if _is_wanted(desired, setting)]
+    return make_kept_stop(desired, wanted) if wanted else None
+
+
+def review_stopped_edit(desired: Desired, observed: Observed, trial: Trial) -> StoppedEdit | None:
+    """Return the record after the members' latest results, or None if there is no stop."""
+    record = observed.stopped_edit
+    if desired.is_forced:
+        return None
+    if trial.results is not None and trial.wait and trial.wait.reason == ROLLOUT_STOPPED:
+        return _add_stop(trial.results, trial, record)
+    if record is None:
+        return None
+    is_undecided = trial.wait is not None or bool(trial.record.on_trial)
+    return record if is_undecided or _is_being_recreated(desired, observed, record) else None
+
+
+def _is_being_recreated(desired: Desired, observed: Observed, record: StoppedEdit) -> bool:
+    """Return whether the record is an earlier PriceNetwork's, and some node lacks this one's spec.
+
+    That includes a node whose keys have yet to arrive, and one that awaits garbage collection.
+    """
+    _, _, updated = group_nodes(desired, observed)
+    return record.uid != desired.inputs.uid and len(updated) < len(desired.numbers)
+
+
+def _add_stop(results: Results, trial: Trial, record: StoppedEdit | None) -> StoppedEdit | None:
+    desired = results.desired
+    recorded = () if record is None else record.settings
+    # This stop decides about the settings that the spec still has, since some may work by now.
+    earlier = [setting for setting in recorded if not _is_wanted(desired, setting)]
+    settings = (*_find_stopped_settings(results, trial, recorded), *earlier)
+    return StoppedEdit(desired.inputs.uid, settings[:_SETTINGS_MAX]) if settings else None
+
+
+def _find_stopped_settings(
+    results: Results, trial: Trial, recorded: Collection[Setting]
+) -> Iterator[Setting]:
+    desired = results.desired
+    before = _find_unedited(results)
+    has_moved_price = isinstance(trial.wait, PriceStop)
+    at_stake = trial.record.pairs.union(gap.pair for gap in results.moved) or results.pairs
+    changed = list_changed(before.pricing, desired.pricing, sorted(at_stake))
+    for pair in changed[:_PAIRS_MAX]:
+        # If both differ, the sources are recorded, so that correcting them is enough.
+        for part in (Part.SOURCES, Part.LIMITS):
+            digest = _hash_rules(desired.pricing, part, pair)
+            if digest != _hash_rules(before.pricing, part, pair):
+                yield Setting(part, digest, pair, has_moved_price)
+                break
+
+    if desired.inputs.node_image == before.image:
+        return
+    digest = hash_settings(desired.inputs.node_image)
+    # A new default image counts only if it has stopped alone, so that an edit's revert is enough.
+    has_stopped_alone = not changed or any(setting.digest == digest for setting in recorded)
+    if desired.spec.nodes.image is not None or has_stopped_alone:
+        yield Setting(Part.IMAGE, digest, has_moved_price=has_moved_price)
+
+
+def _find_unedited(results: Results) -> Workload:
+    """Return a node from before the rollout, or else the one that it would reach last."""
+    observed = results.observed
+    nodes = results.outdated | results.updated
+    unedited = [node for node in nodes if not observed.is_edited(node)]
+    return observed.nodes[max(unedited or results.outdated)]
+
+
+def _is_wanted(desired: Desired, setting: Setting) -> bool:
+    """Return whether the spec has this setting.
+
+    A pair counts even if the spec no longer lists it, because nodes sign it until the next epoch.
+    """
+    if setting.part is Part.IMAGE:
+        return setting.digest == hash_settings(desired.inputs.node_image)
+    return setting.digest == _hash_rules(desired.pricing, setting.part, setting.pair)
+
+
+def _hash_rules(pricing: Pricing, part: Part, pair: str) -> str:
+    return hash_sources(pricing, pair) if part is Part.SOURCES else hash_limits(pricing, pair)

@@ -120,6 +120,17 @@ async def test_stop_is_kept_while_the_member_restarts_with_a_further_edit():
     assert await recreate(cluster) == []
 
 
+async def test_stopped_settings_are_found_although_an_outdated_member_has_them():
+    cluster = await start()
+    cluster.restarting = {2, 3}
+    cluster.edit(CENTS)
+    await cluster.run(1)
+    cluster.restarting = set()
+    await stop({}, cluster)
+    await stop({"nodes": {"resources": {"requests": {"cpu": "7m"}}}}, cluster)
+    assert await recreate(cluster) == []
+
+
 async def test_default_image_that_has_stopped_is_held_after_a_further_edit():
     cluster = await start()
     cluster.upgrade_operator("node:bad")
@@ -201,6 +212,12 @@ async def test_revert_or_correction_releases_a_held_network(bad, spec):
 async def test_correcting_the_stopped_pair_is_enough():
     cluster = await stop(make_spec(PAIRS, make_source("b", aliases={"SOL": "SLO"})))
     assert await recreate(cluster, CORRECTED) == ALL
+
+
+async def test_correcting_the_sources_is_enough_if_the_edit_also_set_a_limit():
+    pairs = [{"name": pair, "maxPrice": 10**9} for pair in PAIRS]
+    cluster = await stop(CENTS | {"pairs": pairs})
+    assert await recreate(cluster, GOOD | {"pairs": pairs}) == ALL
 
 
 async def test_revert_is_enough_after_an_upgrade_of_the_operator():

@@ -107,6 +107,7 @@ def review(
     trusted = dict(state.trusted)
     waits = dict(state.waits)
     withheld = {}
+    edited = []
     for pair, own in rules.items():
         price = prices[pair]
         # A pair's first reading is no edit, even if it gives no price.
@@ -119,6 +120,8 @@ def review(
             if before and (is_edited or before.reason is Reason.JUMP):
                 waits[pair] = before  # an outage ends no wait, but a revert does
             continue
+        if is_edited:
+            edited.append(pair)
         if not reference:
             continue
 
@@ -137,9 +140,7 @@ def review(
     if withheld:
         withheld |= _withhold_derived(withheld, prices, rules)
     if not query.is_probe:
-        for pair, own in rules.items():
-            if prices[pair] and pair not in withheld:
-                trusted[pair] = own.reading
+        trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
     return Review(CheckState(trusted, waits), withheld)
 
 

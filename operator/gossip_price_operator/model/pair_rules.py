@@ -26,6 +26,7 @@ from gossip_price.markets.price_bounds import (
     parse_bounds,
 )
 from gossip_price.markets.price_policy import UNBOUNDED
+from gossip_price.markets.readings import digest_readings
 from gossip_price.markets.source_mapping import (
     DERIVED_MAX,
     EXCLUSIONS_MAX,
@@ -137,8 +138,14 @@ def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> l
     ]
 
 
+def hash_reading(pricing: Pricing, pair: str) -> str:
+    """Return a hash of where and how a pair is read, as a member on a host compares it."""
+    rules = _parse(pricing, [pair])
+    return hash_settings(pricing) if rules is None else digest_readings(rules.plan)[pair]
+
+
 def hash_sources(pricing: Pricing, pair: str) -> str:
-    """Return a hash of where and how a pair is read. Other pairs do not affect it."""
+    """Return a hash of all fields of a pair's sources. Other pairs do not affect it."""
     rules = _parse(pricing, [pair])
     if rules is None:
         return hash_settings(pricing)

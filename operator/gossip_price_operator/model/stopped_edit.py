@@ -13,6 +13,8 @@ class Part(StrEnum):
 
     IMAGE = "image"
     #: Where and how a pair, its components and its conversion rates are read.
+    READING = "reading"
+    #: Every field of their sources, including those that decide only whether a quote counts.
     SOURCES = "sources"
     LIMITS = "limits"
 

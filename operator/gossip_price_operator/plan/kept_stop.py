@@ -19,6 +19,7 @@ from typing import Final
 
 from gossip_price_operator.model.pair_rules import (
     hash_limits,
+    hash_reading,
     hash_settings,
     hash_sources,
     list_changed,
@@ -41,6 +42,7 @@ from gossip_price_operator.plan.trial_messages import make_kept_stop
 _PAIRS_MAX: Final = 32
 #: The most settings in the record, which drops the oldest first.
 _SETTINGS_MAX: Final = 128
+_HASHES: Final = {Part.READING: hash_reading, Part.SOURCES: hash_sources, Part.LIMITS: hash_limits}
 
 
 def find_kept_stop(desired: Desired, observed: Observed) -> Wait | None:
@@ -91,9 +93,12 @@ def _find_stopped_settings(
     has_moved_price = isinstance(trial.wait, PriceStop)
     at_stake = trial.record.pairs.union(gap.pair for gap in results.moved) or results.pairs
     changed = list_changed(before.pricing, desired.pricing, sorted(at_stake))
+    # Only the first part that differs is recorded, so that correcting it is enough. Another API key
+    # can bring back a missing price, but does not correct a wrong one.
+    parts = [Part.READING] if has_moved_price else []
+    parts += [Part.SOURCES, Part.LIMITS]
     for pair in changed[:_PAIRS_MAX]:
-        # If both differ, the sources are recorded, so that correcting them is enough.
-        for part in (Part.SOURCES, Part.LIMITS):
+        for part in parts:
             digest = _hash_rules(desired.pricing, part, pair)
             if digest != _hash_rules(before.pricing, part, pair):
                 yield Setting(part, digest, pair, has_moved_price)
@@ -127,4 +132,4 @@ def _is_wanted(desired: Desired, setting: Setting) -> bool:
 
 
 def _hash_rules(pricing: Pricing, part: Part, pair: str) -> str:
-    return hash_sources(pricing, pair) if part is Part.SOURCES else hash_limits(pricing, pair)
+    return _HASHES[part](pricing, pair)

@@ -83,10 +83,10 @@ def make_departure_stop(results: Results, nodes: Collection[int]) -> Wait:
 def make_kept_stop(desired: Desired, settings: Sequence[Setting]) -> Wait:
     """Describe the settings at which the rollout of an earlier PriceNetwork had stopped."""
     parts = []
-    for part in (Part.SOURCES, Part.LIMITS):
-        pairs = sorted(setting.pair for setting in settings if setting.part is part)
+    for name, kinds in (("sources", (Part.READING, Part.SOURCES)), ("limits", (Part.LIMITS,))):
+        pairs = sorted({setting.pair for setting in settings if setting.part in kinds})
         if pairs:
-            parts.append(f"the {part} of {format_pairs(pairs)}")
+            parts.append(f"the {name} of {format_pairs(pairs)}")
     if any(setting.part is Part.IMAGE for setting in settings):
         parts.append(f"the image {desired.inputs.node_image}")
     has_moved_price = any(setting.has_moved_price for setting in settings)

@@ -129,6 +129,15 @@ async def test_edit_within_the_limit_is_checked_once(member, scale, limit, is_si
     assert list(map(bool, await member.offer(1, 2))) == [is_signed] * 2
 
 
+async def test_revert_during_a_jump_leaves_only_the_wait_for_the_jump(member):
+    await member.start(DOUBLED)
+    assert await member.offer(10) == [None]
+    await member.start(make_spec())
+    assert await member.offer(10) == [None]
+    assert member.guard.withheld[ACME].reason == "jump"
+    assert await member.offer(10, 10) == [None, 10]
+
+
 async def test_further_edit_within_the_limit_ends_the_wait(member):
     await member.start(DOUBLED)
     assert await member.offer(1) == [None]
@@ -244,6 +253,23 @@ async def test_acceptance_covers_only_the_price_and_the_edit_that_the_user_saw(m
     assert await member.offer(1, 1) == [None, None]
     member.accept(ACME)
     assert await member.offer(100, 1) == [None, 3]
+
+
+async def test_acceptance_does_not_cover_another_edit_in_the_same_round(member, capsys):
+    await member.start(DOUBLED, may_probe=True)
+    member.accept(ACME)
+    await member.start(make_spec({"scale": 3}), may_probe=True)
+    member.accept()
+    assert "give 3, too far" in capsys.readouterr().out
+
+
+async def test_acceptance_counts_although_a_round_passes_during_the_command(member):
+    await member.start(DOUBLED)
+    await member.offer(1)
+    seen = member.files.read_state().waits
+    await member.offer(1.1)
+    member.files.write_accepted(seen)
+    assert await member.offer(1.2) == [2.4]
 
 
 async def test_acceptance_does_not_cover_a_later_wait(member):

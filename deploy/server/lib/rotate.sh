@@ -108,8 +108,8 @@ make_next_keys() {
         cd /srv/member
         rm -rf /var/lib/gossip-price/next.sqlite* next next.tmp
         gossip-price keys new --data next.tmp >/dev/null
-        # The new key continues the waits for withheld prices.
-        for file in waits waits.accepted; do
+        # The new key continues the waits for withheld prices, and the timers of frozen ones.
+        for file in waits waits.accepted unchanged; do
             from=/var/lib/gossip-price/journal.sqlite.$file
             [ ! -e $from ] || cp $from /var/lib/gossip-price/next.sqlite.$file
         done
@@ -176,7 +176,7 @@ exchange_keys() {
             rm -f journal.sqlite journal.sqlite-wal journal.sqlite-shm
             [ ! -e next.sqlite-wal ] || ln next.sqlite-wal journal.sqlite-wal
             ln next.sqlite journal.sqlite
-            for file in waits waits.accepted; do
+            for file in waits waits.accepted unchanged; do
                 [ ! -e next.sqlite.$file ] || mv next.sqlite.$file journal.sqlite.$file
             done
             sync .

@@ -12,6 +12,7 @@ from gossip_price.config.settings import SettingsError, SourceSettings
 from gossip_price.markets.price_bounds import find_bounds_problems
 from gossip_price.markets.price_policy import PriceBounds, Weights
 from gossip_price.parsing.problems import Problem
+from gossip_price.pricing.unchanged import Unchanged
 
 
 def make_price_source(
@@ -19,6 +20,7 @@ def make_price_source(
     pairs: Sequence[str],
     default_bounds: Mapping[str, PriceBounds] = MappingProxyType({}),
     get_timing: Callable[[], Timing] | None = None,
+    unchanged: Unchanged | None = None,
 ) -> HttpPriceSource:
     """Create the price source for `pairs`; the caller closes it.
 
@@ -48,6 +50,7 @@ def make_price_source(
             is_weighted=settings.weights is Weights.VOLUME,
             may_stream=settings.streams,
             get_timing=get_timing,
+            unchanged=unchanged,
             proxy=proxy,
             ca_file=settings.source_ca_file,
         )

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from decimal import Decimal
-from operator import ne
 from typing import Final, NamedTuple
+from zlib import crc32
 
 from msgspec.structs import replace
 
 from gossip_price.markets.conversions import ARITHMETIC
 from gossip_price.markets.price_policy import SPREAD_MAX_BP, PriceBounds, shorten
-from gossip_price.markets.sources import Source
+from gossip_price.markets.sources import LISTED_MAX, Source
 from gossip_price.parsing.durations import format_duration
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError, get_live_quote
 from gossip_price.pricing.reasons import Reason
+from gossip_price.pricing.unchanged import SourceTimers, TablePrices, measure_age_ms
 from gossip_price.proofs.types import Now
 
 #: In a live market, a trade or an order changes the price or the book, or raises the volume,
@@ -82,6 +83,29 @@ def shows_trading(before: Quote, after: Quote) -> bool:
     return bool(has_risen) or after.price != before.price or after.book != before.book
 
 
+def summarise_table(prices: Collection[str]) -> TablePrices:
+    """Return a checksum of each price, or one of all if there are more than a request can list.
+
+    Unlike `hash`, this gives the same result in every process.
+    """
+    if len(prices) > LISTED_MAX:
+        return (sum(_list_checksums(set(prices))),)
+    return _list_checksums(prices)
+
+
+def _list_checksums(texts: Collection[str]) -> tuple[int, ...]:
+    lines = "\n".join(texts).encode(errors="replace").split(b"\n")
+    return tuple(map(crc32, lines))
+
+
+def _has_table_moved(before: TablePrices, after: TablePrices) -> bool:
+    """Return whether a price was replaced. Adding or removing a market is no sign of trading."""
+    if len(before) == len(after):
+        return set(before) != set(after)
+    shorter, longer = sorted((before, after), key=len)
+    return not set(shorter).issubset(longer)
+
+
 class _Book(NamedTuple):
     """A pair's last book, when it was last received, and when it replaced another (monotonic)."""
 
@@ -94,25 +118,19 @@ class Freshness:
     """Finds one source's quotes that are too old, or that it keeps repeating as if they were new.
 
     A timestamp may be at most `max_age_s` in the future, and as far in the past unless the source
-    has its own limit. In the methods, `cached_ms` is the age of the response.
+    has its own limit. `timers` says since when the source's values are unchanged. In the methods,
+    `cached_ms` is the age of the response.
     """
 
-    def __init__(self, source: Source, max_age_s: float) -> None:
+    def __init__(self, source: Source, max_age_s: float, timers: SourceTimers) -> None:
         self.max_age_ms = source.get_max_age_ms(max_age_s)
         self._ahead_max_ms = int((max_age_s + source.delay_s) * 1_000)
         self._frozen_ms = max(FROZEN_MS, (source.max_age_s or 0) * 1_000)
-        #: When each pair's ticker changed, and each table, under the first pair of its request.
-        self._tickers = _LastChanges(shows_trading)
-        self._table_prices = _LastChanges[int](ne)
+        self._timers = timers
         self._is_custom = source.is_custom
         self._is_dated_by_book = source.is_dated_by_book
         self._books: dict[str, _Book] = {}
         self._started_ms = 0
-
-    def keep(self, pairs: Collection[str]) -> None:
-        """Forget all other pairs."""
-        self._tickers.keep(pairs)
-        self._table_prices.keep([*pairs, STREAM])
 
     def start_query(self, mono_ms: int) -> None:
         """Forget the books from before an outage, because a change from them may be as old."""
@@ -162,7 +180,7 @@ class Freshness:
             detail = f"the price's timestamp is {-age_ms // 1_000} s in the future"
             raise SourceError(Reason.AHEAD, detail)
         if quote.book is not None or quote.volume is not None:
-            age_ms = self._tickers.measure_age_ms(pair, quote, now.mono_ms)
+            age_ms = measure_age_ms(self._timers.tickers, pair, quote, shows_trading, now.mono_ms)
             if age_ms > self._frozen_ms:
                 detail = (
                     f"the price and book have not changed for {age_ms // 60_000} minutes, and the"
@@ -172,44 +190,32 @@ class Freshness:
 
     def find_frozen(
         self,
-        table: str,
-        prices: int,
+        names: Sequence[str],
+        prices: TablePrices,
         results: Mapping[str, QuoteResult],
         limit_s: int,
         mono_ms: int,
     ) -> dict[str, QuoteResult]:
-        """Return an error for each quote if a table's hash, `prices`, is the same for too long."""
-        age_ms = self._table_prices.measure_age_ms(table, prices, mono_ms)
+        """Return an error for each quote if a table's `prices` are the same for too long.
+
+        The table's timer is the first of `names` that has one.
+        """
+        tables = self._timers.tables
+        name = next(filter(tables.__contains__, names), names[0])
+        age_ms = measure_age_ms(tables, name, prices, _has_table_moved, mono_ms)
         if age_ms <= limit_s * 1_000:
             return {}
         detail = f"no price has changed for {format_duration(age_ms // 1_000)}"
         if self._is_custom:
-            detail += "; if that is normal, raise staleAfter, or set `staleAfter: never` for a peg"
+            detail += (
+                "; if that is normal, raise the source's staleAfter, or set `staleAfter: never` on"
+                " it for a peg"
+            )
         return {
             pair: SourceError(Reason.STALE, detail, quote=quote)
             for pair, result in results.items()
             if (quote := get_live_quote(result))
         }
-
-
-class _LastChanges[T]:
-    """Remembers when a pair's value last changed. `is_change` compares the old and the new one."""
-
-    def __init__(self, is_change: Callable[[T, T], bool]) -> None:
-        self._is_change = is_change
-        self._since: dict[str, tuple[T, int]] = {}
-
-    def measure_age_ms(self, pair: str, value: T, mono_ms: int) -> int:
-        """Record a pair's current value, and return the time since its last change."""
-        before, since_ms = self._since.get(pair, (value, mono_ms))
-        if self._is_change(before, value):
-            since_ms = mono_ms
-        self._since[pair] = value, since_ms
-        return mono_ms - since_ms
-
-    def keep(self, pairs: Collection[str]) -> None:
-        """Forget all other pairs."""
-        self._since = {pair: self._since[pair] for pair in pairs if pair in self._since}
 
 
 def is_thin(quote: Quote, bounds: PriceBounds) -> bool:

@@ -33,16 +33,17 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.source_syntax import PAIRS
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
-from gossip_price.pricing.dead_markets import STREAM, Freshness
+from gossip_price.pricing.dead_markets import STREAM, Freshness, summarise_table
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 from gossip_price.pricing.reasons import Reason
+from gossip_price.pricing.unchanged import SourceTimers
 
 
 class SourceClient:
     """Queries one price source. `requests` counts the requests by outcome.
 
-    `max_age_s` is as in `Freshness`. Each attempt takes at most `timeout_s`, and `sleep` waits for
-    the rate limit. Pairs for which `stream` has a current price need no request.
+    `max_age_s` and `timers` are as in `Freshness`. Each attempt takes at most `timeout_s`, and
+    `sleep` waits for the rate limit. Pairs for which `stream` has a current price need no request.
     """
 
     def __init__(
@@ -53,6 +54,7 @@ class SourceClient:
         *,
         bounds: Mapping[str, PriceBounds],
         max_age_s: float,
+        timers: SourceTimers,
         timeout_s: float,
         clock: Clock,
         sleep: Callable[[float], Awaitable[None]],
@@ -62,7 +64,7 @@ class SourceClient:
         self.streamed: set[str] = set()
         self._stream = stream
         self._clock = clock
-        self._freshness = Freshness(source, max_age_s)
+        self._freshness = Freshness(source, max_age_s, timers)
         self._throttle = Throttle(source.limit, clock)
         self._recent = RecentResults(source, self._freshness, self._throttle, clock)
         self._unlisted = self._recent.unlisted
@@ -147,7 +149,6 @@ class SourceClient:
             self._pairs = pairs
             self._unlisted.is_search_due = False
             self._recent.keep(pairs)
-            self._freshness.keep(pairs)
 
     def _expire_unlisted(self, now_ms: int, *, can_search: bool) -> list[str]:
         """Ask again for the unlisted pairs that are due. Return those that could fail a batch.
@@ -275,8 +276,8 @@ class SourceClient:
         limit_s = self.source.get_stream_stale_after_s()
         if limit_s is None or not quotes:
             return {}
-        prices = hash(frozenset(quote.price for quote in quotes.values()))
-        return self._freshness.find_frozen(STREAM, prices, quotes, limit_s, mono_ms)
+        prices = summarise_table([str(quote.price) for quote in quotes.values()])
+        return self._freshness.find_frozen([STREAM], prices, quotes, limit_s, mono_ms)
 
     async def _send_in_turns(
         self, requests: Sequence[Request], observation: Observation, context: QueryContext

@@ -180,11 +180,10 @@ class ParsedResponse:
                     quotes[pair] = Quote(price)
         return quotes
 
-    def hash_prices(self, readings: Sequence[Reading]) -> int | None:
-        """Return a hash of the prices of all markets that are listed like those of `readings`.
+    def list_prices(self, readings: Sequence[Reading]) -> list[str]:
+        """Return the prices of all markets that are listed like those of `readings`, as written.
 
         Other fields are left out, because a timestamp may advance while the prices are frozen.
-        Returns None if the response has no such prices.
         """
         reading = readings[0]
         path = reading.path
@@ -193,23 +192,24 @@ class ParsedResponse:
         try:
             table = self._follow(path[:depth])
         except SourceError:
-            return None
+            return []
         prices = table if isinstance(table, list) else [table]
         if isinstance(table, dict):
             # A flat table may have fields such as `timestamp` among its upper-case symbols.
             is_upper = path[depth:] and path[depth].isupper()
+            time_path = reading.time_path or ()
+            time_key = time_path[-1] if time_path and time_path[:-1] == path[:depth] else None
             prices = [
                 entry
                 for key, entry in table.items()
-                if (key.isupper() or not is_upper) and (*path[:depth], key) != reading.time_path
+                if (not is_upper or key.isupper()) and key != time_key
             ]
             if depth == len(path) - 1 and not (is_upper or reading.time_path):
                 # Nothing tells other markets from a field such as `time`.
                 prices = [self._search(table, one.path[-1])[0] for one in readings]
         for element in path[depth + 1 :]:
             prices = [self._search(_take_last(entry), element)[0] for entry in prices]
-        texts = frozenset(one for one in map(_take_last, prices) if isinstance(one, str))
-        return hash(texts) if texts else None
+        return [one for one in map(_take_last, prices) if isinstance(one, str)]
 
     def find_place(self, path: tuple[str, ...]) -> Hashable:
         """Return a value that is equal for two existing paths if they lead to the same entry."""

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from itertools import count
 from typing import Final, NamedTuple
+from zlib import crc32
 
 import httpx
 
@@ -23,9 +24,10 @@ from gossip_price.adapters.sources.shared_entries import find_shared_entries
 from gossip_price.adapters.sources.table import Table, find_table
 from gossip_price.adapters.sources.throttle import Throttle
 from gossip_price.markets.price_policy import UNBOUNDED, PriceBounds
+from gossip_price.markets.source_syntax import PAIRS
 from gossip_price.markets.sources import Request, Source
 from gossip_price.ports import Clock
-from gossip_price.pricing.dead_markets import Freshness
+from gossip_price.pricing.dead_markets import Freshness, summarise_table
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 from gossip_price.pricing.reasons import Reason
 
@@ -270,11 +272,20 @@ class RequestSender:
     ) -> dict[str, QuoteResult]:
         """Return an error for each quote if no price in the response has changed for too long."""
         limit_s = self.source.get_stale_after_s(request)
-        first = request.readings[0]
-        if limit_s is None or (prices := parsed.hash_prices(request.readings)) is None:
+        if limit_s is None or not (prices := parsed.list_prices(request.readings)):
             return {}
+        names = self._name_table(request)
         mono_ms = self._clock.now().mono_ms
-        return self._freshness.find_frozen(first.pair, prices, results, limit_s, mono_ms)
+        return self._freshness.find_frozen(
+            names, summarise_table(prices), results, limit_s, mono_ms
+        )
+
+    def _name_table(self, request: Request) -> list[str]:
+        """Return names under which a request's table is found again after a pair was added."""
+        if PAIRS in self.source.url:
+            return [reading.pair for reading in request.readings]
+        # The name is stored, and a URL may contain a secret.
+        return [f"{crc32(request.url.encode()):08x}"]
 
     def _find_table(self, request: Request) -> Table | None:
         if self.source.is_narrowed(self._pairs):

@@ -20,6 +20,7 @@ from gossip_price.markets.price_policy import PriceBounds
 from gossip_price.markets.sources import Source
 from gossip_price.network.disagreement import format_basis_points
 from gossip_price.parsing.fields import (
+    NEVER_S,
     SOURCES_MAX,
     Deviation,
     Jump,
@@ -29,6 +30,7 @@ from gossip_price.parsing.fields import (
     Part,
     SourceAge,
     SourceCount,
+    StaleAge,
     Text,
 )
 from gossip_price.parsing.problems import collect_problems, make_hidden_error, show
@@ -84,6 +86,12 @@ class LimitsSpec(Part):
         description="Ignores a source whose bid and ask are further apart than this percentage plus"
         " one tick (the smallest price step). By default, the limit is 5%, but a pair with three or"
         " more markets still uses a wider one unless its ask exceeds twice its bid.",
+    )
+    stale_after: StaleAge | None = Field(
+        default=None,
+        description="Ignores a market without a book or volume whose price has not changed for this"
+        " long, unless it is within 0.5% of 1. Defaults to `7d`, or to the source's `staleAfter` or"
+        " `maxAge` if that is longer. Write `never` for another peg.",
     )
 
     @property
@@ -219,6 +227,8 @@ def format_limits(bounds: PriceBounds) -> dict[str, object]:
     for name, value in bounds._asdict().items():
         if isinstance(value, Decimal):
             limits[to_camel(name)] = f"{value:f}"
+        elif value == NEVER_S:
+            limits[to_camel(name)] = "never"
         elif value is not None:
             is_share = name in ("outlier_limit", "max_spread", "band_floor", "max_jump")
             limits[to_camel(name)] = format_basis_points(value) if is_share else value

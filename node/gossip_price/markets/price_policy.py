@@ -46,6 +46,7 @@ class PriceBounds(NamedTuple):
     outlier_limit: int | None = None
     drop_outliers: bool | None = None
     max_spread: int | None = None
+    stale_after: int | None = None
     band_floor: int | None = None
     sources: tuple[str, ...] | None = None
     max_jump: int | None = None

@@ -4,7 +4,7 @@ Read the modules in this order:
 
 1. `quotes`: what a source can return.
 2. `markets.table` and `markets.plan`: which sources each pair has, and how many it needs.
-3. `dead_markets`: which quotes are usable. `unchanged` has its timers.
+3. `dead_markets` and `resting_prices`: which quotes are usable. `unchanged` has their timers.
 4. `aggregation`: the conversion of a quote, the median of a pair, and the product of components.
 5. `endpoints`: the one quote of a contract with spare endpoints.
 6. `combining`: the order of those steps.

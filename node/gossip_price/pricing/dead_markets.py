@@ -36,12 +36,17 @@ def clamp_to_book(last: Decimal, book: tuple[Decimal, Decimal] | None) -> Decima
     return min(max(last, book[0]), book[1]) if book is not None and all(book) else last
 
 
+def is_near_one(price: Decimal) -> bool:
+    """Return whether a price may be a stablecoin's, so that it need not change."""
+    return abs(price - 1) <= _PEG_TOLERANCE
+
+
 def check_market(quote: Quote, bounds: PriceBounds, *, is_unchanged: bool) -> Quote:
     """Return the quote, marked if its book is wide. Raises `SourceError` for a dead market."""
     if quote.volume == 0:
         detail = "the 24-hour volume is zero, so the price is at least a day old"
         raise SourceError(Reason.STALE, detail, quote=quote)
-    if is_unchanged and abs(quote.price - 1) > _PEG_TOLERANCE:
+    if is_unchanged and not is_near_one(quote.price):
         raise SourceError(Reason.STALE, "the price has not changed in 24 hours", quote=quote)
     if quote.book is None:
         return quote

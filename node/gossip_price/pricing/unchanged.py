@@ -1,7 +1,7 @@
 """The record of how long each source's tickers, tables and prices have been unchanged.
 
 A node has one record. It outlives the settings of an epoch and, in a file, the process. The rules
-that read it are in `dead_markets`. All times are monotonic.
+that read it are in `dead_markets` and `resting_prices`. All times are monotonic.
 """
 
 from __future__ import annotations

@@ -6,6 +6,7 @@
     bootstrap/identity.key              the bootstrap node's key
     postgres/                           the embedded database of `up`
     price-kind                          whether `up` signs real or simulated prices here
+    needs-manifest                      exists once `up` has run here with -f
     price-bounds.json                   the last manifest's minPrice, maxPrice and bandFloor
 
 `network new` or the first `up` creates the directory. A file lock limits it to one process at a

@@ -41,6 +41,7 @@ from gossip_price.localnet.data_directory import (
 from gossip_price.localnet.display import Display
 from gossip_price.localnet.feed import SOURCE_NAME
 from gossip_price.localnet.feed_choice import NoLivePricesError, WrongKindError, choose_prices
+from gossip_price.localnet.manifest_record import explain_missing_manifest, record_manifest
 from gossip_price.localnet.overrides import Overrides, explain_differences, find_differences
 from gossip_price.localnet.postgres import EmbeddedPostgres, EmbeddedPostgresError
 from gossip_price.localnet.price_evidence import infer_kind
@@ -168,6 +169,8 @@ class Launch:
         directory = DataDirectory.open(self._options.data)
         stack.callback(directory.close)
         network, wanted = self._load_or_create_network(directory)
+        if self._options.resource is not None:
+            record_manifest(directory.path)
         layout = self._choose_layout(len(network.nodes))
         pairs = network.file.epochs[-1].listed_pairs
         existing = read_kind(directory.path)
@@ -276,6 +279,8 @@ class Launch:
         if existing is not None:
             document = existing.file.epochs[-1]
             if options.resource is None:
+                if refusal := explain_missing_manifest(directory.path, options.feed):
+                    raise LaunchError(refusal, _EXIT_CONFIGURATION)
                 wanted = options.overrides.select_runtime().apply_to(make_resource({}))
                 differences = options.overrides.find_differences(document)
             else:

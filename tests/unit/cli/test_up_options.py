@@ -468,6 +468,52 @@ def test_price_bounds_are_kept_until_a_manifest_changes_them(tmp_path: Path) -> 
             assert directory.read_bounds() == expected
 
 
+class ReachedPortsError(Exception):
+    """Ends a launch that has accepted its directory, before it starts or contacts anything."""
+
+
+@pytest.mark.parametrize(
+    ("had_manifest", "kind", "feed", "is_refused"),
+    [
+        (True, "real", "auto", True),
+        (True, "real", "live", True),
+        (True, None, "auto", True),
+        (True, "real", "http://127.0.0.1:1", False),
+        (True, "simulated", "auto", False),
+        (True, None, "simulated", False),
+        (False, "real", "auto", False),
+    ],
+)
+def test_default_source_does_not_replace_a_forgotten_manifest(
+    tmp_path, monkeypatch, had_manifest, kind, feed, is_refused
+) -> None:
+    def stop(*_):
+        raise ReachedPortsError
+
+    def is_accepted(*options: str) -> bool:
+        async def launch() -> None:
+            await Launch(parse("--data", str(data), *options)).run()
+
+        with pytest.raises((ReachedPortsError, LaunchError)) as ended:
+            asyncio.run(launch())
+        if isinstance(ended.value, LaunchError):
+            assert ended.value.code == 2
+            assert f"with -f, or delete {data / 'needs-manifest'}" in str(ended.value)
+        return ended.type is ReachedPortsError
+
+    monkeypatch.setattr(Launch, "_find_psql", lambda _: "psql")
+    monkeypatch.setattr(Launch, "_choose_layout", stop)
+    data = tmp_path / "data"
+    manifest = ("-f", str(write_resource(tmp_path / "a.yaml", {}))) if had_manifest else ()
+    assert is_accepted(*manifest)
+    if kind:
+        (data / "price-kind").write_text(kind)
+    assert is_accepted("--feed", feed) is not is_refused
+    assert is_accepted(*manifest)
+    (data / "needs-manifest").unlink(missing_ok=True)
+    assert is_accepted("--feed", feed)
+
+
 def test_pairs_option_keeps_bands(tmp_path: Path) -> None:
     spec = {"pairs": [{"name": "ETH-USD", "band": True}, "BTC-USD"]}
     data = "--data", str(tmp_path), "--pairs", "ETH-USD"

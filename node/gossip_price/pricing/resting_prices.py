@@ -42,11 +42,12 @@ class RestingPrices:
         """Record the prices in `results`, and return an error for each that is stale."""
         if self._source.simulated:
             return {}
+        prices = self._timers.prices
         errors = {}
         for pair, quote in results.items():
             if not isinstance(quote, Quote):
                 continue
-            age_ms = measure_age_ms(self._timers.prices, pair, quote.price, ne, mono_ms)
+            age_ms = measure_age_ms(prices, pair, quote.price, ne, mono_ms)
             if age_ms > self._shortest_ms and self._is_stale(pair, quote, age_ms):
                 errors[pair] = _explain(pair, quote, age_ms)
         return errors

@@ -49,6 +49,9 @@ class QueryContext:
         Streamed quotes are never overwritten. A pair that is cached as unlisted keeps that reason
         even if the request fails in another way.
         """
+        if not (self.streamed or self.kept or self.unlisted):
+            self.results.update(updates)
+            return
         for pair, result in updates.items():
             if pair not in self.streamed and (pair not in self.kept or get_quote(result)):
                 self.results[pair] = self.unlisted.get(pair, result)

@@ -209,6 +209,9 @@ class ParsedResponse:
                 prices = [self._search(table, one.path[-1])[0] for one in readings]
         for element in path[depth + 1 :]:
             prices = [self._search(_take_last(entry), element)[0] for entry in prices]
+        texts = [one for one in prices if isinstance(one, str)]
+        if len(texts) == len(prices):
+            return texts  # the usual case, which needs no call for each of hundreds of entries
         return [one for one in map(_take_last, prices) if isinstance(one, str)]
 
     def find_place(self, path: tuple[str, ...]) -> Hashable:

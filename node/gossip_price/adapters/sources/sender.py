@@ -220,8 +220,9 @@ class RequestSender:
     def _remember(
         self, results: Mapping[str, QuoteResult], origin_ms: int, context: QueryContext
     ) -> None:
-        requested = {pair: one for pair, one in results.items() if pair not in context.streamed}
-        self._recent.remember(requested, origin_ms)
+        if streamed := context.streamed:
+            results = {pair: one for pair, one in results.items() if pair not in streamed}
+        self._recent.remember(results, origin_ms)
 
     def _classify(self, error: SourceError, request: Request) -> Reason:
         """Return a failed request's reason, refined by the source's known errors."""

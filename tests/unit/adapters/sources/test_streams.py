@@ -563,3 +563,16 @@ async def test_stream_that_repeats_an_undated_price_for_an_hour_stops_counting(
             prices.append((await venue.observe())[0])
     assert min(prices[:121]) == STREAMED
     assert prices[-1] == expected
+
+
+async def test_streamed_price_that_is_frozen_beside_a_moving_one_stops_counting() -> None:
+    async with open_venue() as venue:
+        venue.start(bounds=parse_bounds({pair: {"staleAfter": "2m"} for pair in PAIRS}))
+        await venue.connect()
+        prices = []
+        for number in range(6):
+            venue.advance(30)
+            await venue.tick(PAIRS[0])
+            await venue.tick(PAIRS[1], price=STREAMED + number)
+            prices.append(await venue.observe())
+    assert prices[4:] == [[STREAMED, STREAMED + 4], [0, STREAMED + 5]]

@@ -202,6 +202,19 @@ spec:
                       minimum: 1
                       maximum: 10000
                       maxLength: 8
+                    staleAfter:
+                      x-kubernetes-int-or-string: true
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: Ignores a market without a book or volume whose price has not changed
+                        for this long, unless it is within 0.5% of 1. Defaults to `7d`, or to the source's
+                        `staleAfter` or `maxAge` if that is longer. Write `never` for another peg.
+                      pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?|never)$
+                      minimum: 1
+                      maximum: 3888000
+                      minLength: 1
+                      maxLength: 21
                     bandFloor:
                       x-kubernetes-int-or-string: true
                       anyOf:
@@ -305,6 +318,8 @@ spec:
                     - dropOutliers
                   - required:
                     - maxSpread
+                  - required:
+                    - staleAfter
                   - required:
                     - bandFloor
                   - required:
@@ -680,7 +695,8 @@ spec:
                                         description: Position of the rate's Unix timestamp among the function's
                                           results, counted from 0. A rate older than the source's `maxAge`
                                           is ignored. Defaults to 3 for `latestRoundData` and `getRoundData`.
-                                          Other functions have the block's time.
+                                          `latestAnswer` has the time of the contract's `latestTimestamp`,
+                                          if any. Other functions have the block's time.
                                         minimum: 0
                                     required:
                                     - address
@@ -1183,6 +1199,20 @@ spec:
                           minimum: 1
                           maximum: 10000
                           maxLength: 8
+                        staleAfter:
+                          x-kubernetes-int-or-string: true
+                          anyOf:
+                          - type: integer
+                          - type: string
+                          description: Ignores a market without a book or volume whose price has not changed
+                            for this long, unless it is within 0.5% of 1. Defaults to `7d`, or to the
+                            source's `staleAfter` or `maxAge` if that is longer. Write `never` for another
+                            peg.
+                          pattern: ^([0-9]{1,9}|([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,8}m)?([0-9]{1,9}s)?|never)$
+                          minimum: 1
+                          maximum: 3888000
+                          minLength: 1
+                          maxLength: 21
                         name:
                           type: string
                           description: The component or conversion rate, as BASE-QUOTE in upper case.
@@ -1224,6 +1254,8 @@ spec:
                         - dropOutliers
                       - required:
                         - maxSpread
+                      - required:
+                        - staleAfter
                   weights:
                     type: string
                     description: 'How sources are weighted in a node''s median: `Equal`, or `Volume` for

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import re
 import sqlite3
 import time
@@ -11,9 +12,11 @@ from contextlib import closing
 import pytest
 from msgspec import structs
 
+from gossip_price.adapters.clock import SystemClock
 from gossip_price.adapters.journal.store import SqliteJournal
 from gossip_price.adapters.keyfiles import write_key
 from gossip_price.adapters.network_file import write_network
+from gossip_price.adapters.sources.unchanged_file import UnchangedFile
 from gossip_price.cli import run
 from gossip_price.core.events import StoredRecord
 from gossip_price.formats.rfc3339 import format_s
@@ -23,6 +26,7 @@ from support.localnet.live_network import DEADLINE_S, find_free_ports
 from support.localnet.replica import Replica
 from support.postgres.stored_history import store_rows
 from support.protocol.networks import PRICE, make_network
+from support.sources.canned_server import CannedServer, make_response
 
 pytestmark = pytest.mark.slow
 
@@ -112,6 +116,23 @@ def test_a_member_without_a_database_reports_no_backlog_after_a_restart(nodes):
         metrics = member.wait_for("/metrics")
     assert read_metric(metrics, "unstored_oldest_age_seconds") == 0
     assert read_metric(metrics, "unstored_reports") == 0
+
+
+async def test_member_continues_the_timers_that_it_saved_at_shutdown(nodes):
+    _, member, settings = nodes
+
+    def run_until(path, text):
+        with member.run(**settings):
+            member.wait_for(path, lambda got: got.is_success and text in got.text)
+
+    async with CannedServer.start() as server:
+        url = server.serve("/frozen", make_response('{"last": 42}'))
+        settings["GP_SOURCES"] = json.dumps([{"name": "frozen", "url": url, "path": ["last"]}])
+        await asyncio.to_thread(run_until, "/api/v1/prices/latest?pair=ETH-USD&state=proven", "42")
+        file = UnchangedFile(member.log.with_name("journal.sqlite.unchanged"), SystemClock())
+        file.record.shift(-2 * 3_600_000)
+        await file.aclose()
+        await asyncio.to_thread(run_until, "/api/v1/status", "no price has changed for 2")
 
 
 @pytest.mark.parametrize("is_stored", [True, False])

@@ -7,6 +7,7 @@ and has its clock set.
 from __future__ import annotations
 
 import asyncio
+import math
 import random
 from collections import Counter
 from dataclasses import dataclass
@@ -35,12 +36,21 @@ class Market:
     changed_s: int = 0
     #: From when the node must count the price as unchanged, or None from its next observation.
     counted_s: int | None = None
+    stale_s: float = -math.inf
 
     def move(self, now_s):
         if not self.is_frozen:
             self.price = self.price ^ 1 if self.is_bouncing else self.price + 1
             self.changed_s = now_s
             self.counted_s = None
+
+    def may_look_frozen(self, now_s, gap_s, event):
+        """Return whether the price may have returned to one that the node last knew as old.
+
+        That takes a gap beyond the limit, or a crash that loses the end of a stale period.
+        """
+        is_end_lost = event == "crash" and now_s - gap_s - self.stale_s < CRASH_LOSS_S
+        return self.is_bouncing and (gap_s > self.limit_s or is_end_lost)
 
 
 SOURCES = [
@@ -116,7 +126,7 @@ class World:
         return {one.pair: one.reason for one in seen if not one.price}
 
     async def disturb(self, gap_s):
-        """Let `gap_s` pass, with something that happens to nodes."""
+        """Let `gap_s` pass, and return what has happened to the node."""
         event = self.random.choice(["none"] * 8 + ["restart", "crash", "epoch", "clock"] * 2)
         if event == "restart":
             await self.file.aclose()
@@ -136,6 +146,7 @@ class World:
         if event in ("restart", "crash"):
             self.servers.clock.mono_ms = self.random.randrange(10**10)
             self.start()
+        return event
 
     def damage(self):
         content = bytearray(self.path.read_bytes())
@@ -155,17 +166,19 @@ async def test_only_frozen_markets_are_stale_and_those_on_time(monkeypatch, tmp_
     gaps_s = [MINUTE] * 6 + [2 * MINUTE, 10 * MINUTE, 25 * MINUTE, 3 * DAY]
     checked = Counter()
     gap_s = 0
+    event = "none"
     for step in range(STEPS):
         unpriced = await world.observe()
         for pair, market in world.markets.items():
-            # Across a longer gap, a price that has returned cannot be told from a frozen one.
-            may_have_returned = market.is_bouncing and gap_s > market.limit_s
+            is_excused = market.may_look_frozen(world.now_s, gap_s, event)
             if world.now_s - market.counted_s > market.limit_s:
                 assert unpriced.get(pair) == "stale", (step, pair)
                 checked["stale"] += 1
-            elif world.now_s - market.changed_s <= market.limit_s and not may_have_returned:
+            elif world.now_s - market.changed_s <= market.limit_s and not is_excused:
                 assert pair not in unpriced, (step, pair)
                 checked["resting" if market.is_frozen else "moving"] += 1
+            if pair in unpriced:
+                market.stale_s = world.now_s
         gap_s = world.random.choice(gaps_s)
-        await world.disturb(gap_s)
+        event = await world.disturb(gap_s)
     assert checked.keys() == {"stale", "resting", "moving"}

@@ -47,10 +47,11 @@ class Market:
     def may_look_frozen(self, now_s, gap_s, event):
         """Return whether the price may have returned to one that the node last knew as old.
 
-        That takes a gap beyond the limit, or a crash that loses the end of a stale period.
+        That takes a running node's gap beyond the limit, or a crash that loses the end of a rest.
         """
-        is_end_lost = event == "crash" and now_s - gap_s - self.stale_s < CRASH_LOSS_S
-        return self.is_bouncing and (gap_s > self.limit_s or is_end_lost)
+        if event == "crash":
+            return self.is_bouncing and now_s - gap_s - self.stale_s < CRASH_LOSS_S
+        return self.is_bouncing and event != "restart" and gap_s > self.limit_s
 
 
 SOURCES = [
@@ -140,10 +141,13 @@ class World:
             source = self.random.choice(SOURCES)["name"]
             self.added[f"A{999 - len(self.added)}-USD"] = source
             self.replace_sources()
-        elif event == "clock" and gap_s >= CRASH_LOSS_S:
+        elif event == "clock":
             self.servers.clock.wall_ms += self.random.choice([-30, 30]) * DAY * 1_000
         self.wait(gap_s)
         if event in ("restart", "crash"):
+            for market in self.markets.values():
+                if market.counted_s is not None:
+                    market.counted_s += gap_s
             self.servers.clock.mono_ms = self.random.randrange(10**10)
             self.start()
         return event

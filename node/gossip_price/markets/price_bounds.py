@@ -90,8 +90,8 @@ class LimitsSpec(Part):
     stale_after: StaleAge | None = Field(
         default=None,
         description="Ignores a market without a book or volume whose price has not changed for this"
-        " long, unless it is within 0.5% of 1. Defaults to `7d`, or to the source's `staleAfter` or"
-        " `maxAge` if that is longer. Write `never` for another peg.",
+        " long, unless it is within 0.5% of 1 or comes from a `call`. Defaults to `7d`, or to the"
+        " source's `staleAfter` or `maxAge` if that is longer. Write `never` for another peg.",
     )
 
     @property

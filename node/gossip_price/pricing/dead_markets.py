@@ -207,6 +207,9 @@ class Freshness:
         """
         tables = self._timers.tables
         name = next(filter(tables.__contains__, names), names[0])
+        before = tables[name].value if name in tables else ()
+        if len(prices) < len(before) and not _has_table_moved(before, prices):
+            prices = before  # a market that is missing now may return with another price
         age_ms = measure_age_ms(tables, name, prices, _has_table_moved, mono_ms)
         if age_ms <= limit_s * 1_000:
             return {}

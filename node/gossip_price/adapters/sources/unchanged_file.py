@@ -22,13 +22,11 @@ log = logging.getLogger(__name__)
 class _Saved(msgspec.Struct):
     """The file's content. It is JSON, compressed with zlib, whose checksum reveals any damage.
 
-    `mono_ms` is the time of the write, by the clock of the record. `stopped_ms` is the Unix time
-    after which the writer cannot have seen a change without writing again.
+    `mono_ms` is the time of the write, by the clock of the record.
     """
 
     record: Unchanged
     mono_ms: int
-    stopped_ms: int
 
 
 def locate_unchanged(journal: Path) -> Path:
@@ -54,14 +52,13 @@ class UnchangedFile:
         if is_writing or now.mono_ms < self._due_ms:
             return
         self._due_ms = now.mono_ms + WRITE_INTERVAL_MS
-        # A crash loses the changes until the next write, so that time must not count as unchanged.
-        self._writing = asyncio.create_task(self._save(running_ms=WRITE_INTERVAL_MS))
+        self._writing = asyncio.create_task(self._save())
 
     async def aclose(self) -> None:
         """Write the final record."""
         if self._writing is not None:
             await self._writing
-        await self._save(running_ms=0)
+        await self._save()
 
     def _load(self) -> Unchanged:
         try:
@@ -71,16 +68,14 @@ class UnchangedFile:
         except (OSError, zlib.error, msgspec.DecodeError) as error:
             self._warn(f"cannot read {self._path} ({error}); the timers start again")
             return Unchanged()
-        now = self._clock.now()
-        downtime_ms = max(0, now.wall_ms - saved.stopped_ms)
-        saved.record.shift(now.mono_ms - downtime_ms - saved.mono_ms)
+        # The timers pause from the write until now, because nobody watched the prices meanwhile.
+        saved.record.shift(self._clock.now().mono_ms - saved.mono_ms)
         return saved.record
 
-    async def _save(self, *, running_ms: int) -> None:
-        """Write the record, given how much longer this process may run without another write."""
-        now = self._clock.now()
-        self.record.forget_unused(now.mono_ms)
-        saved = _Saved(self.record.omit_empty(), now.mono_ms, now.wall_ms + running_ms)
+    async def _save(self) -> None:
+        now_ms = self._clock.now().mono_ms
+        self.record.forget_unused(now_ms)
+        saved = _Saved(self.record.omit_empty(), now_ms)
         try:
             # Waiting for the disk must not delay a round.
             await asyncio.to_thread(self._write, msgspec.json.encode(saved))

@@ -149,6 +149,15 @@ async def test_reordered_table_is_frozen_until_any_price_changes(servers, count)
     assert (await node.observe(["C1-USD"], 20))[0].price
 
 
+async def test_market_that_returns_with_another_price_moves_its_table(servers):
+    node = servers.start_node(TABLE)
+    for step in range(12):
+        rows = {"PEG": 1, "ACME": 2 + step} if step % 2 else {"PEG": 1}
+        servers.reply = lambda _url, rows=rows: rows
+        assert (await node.observe(["PEG-USD"], 20))[0].price
+        servers.advance(900)
+
+
 async def test_pair_that_joins_a_frozen_table_is_stale_at_once(servers):
     servers.reply = lambda _url: {"ACME": 2, "BETA": 3}
     record = Unchanged()
@@ -186,14 +195,17 @@ async def test_file_has_no_url_and_forgets_what_was_removed(servers, tmp_path):
     assert UnchangedFile(path, servers.clock).record == Unchanged()
 
 
-async def test_clock_that_was_set_back_during_a_restart_keeps_the_timers(servers, tmp_path):
+@pytest.mark.parametrize("downtime_days", [-30, 0, 30])
+async def test_timers_pause_while_the_node_is_down(servers, tmp_path, downtime_days):
     file = UnchangedFile(tmp_path / "record", servers.clock)
     serve_moving_table(servers, ACME="0.42")
-    await count_priced_days(servers, servers.start_node(TABLE, unchanged=file.record))
+    await servers.start_node(TABLE, unchanged=file.record).observe([PAIR], 20)
+    servers.advance(5 * DAY_S)
     await file.aclose()
-    servers.clock.wall_ms -= 30 * DAY_S * 1_000
+    servers.clock.wall_ms += downtime_days * DAY_S * 1_000
+    servers.clock.mono_ms = 0
     record = UnchangedFile(tmp_path / "record", servers.clock).record
-    assert await count_priced_days(servers, servers.start_node(TABLE, unchanged=record)) == 0
+    assert await count_priced_days(servers, servers.start_node(TABLE, unchanged=record)) == 3
 
 
 async def test_unwritable_file_is_logged_once_and_retried(servers, tmp_path, caplog):

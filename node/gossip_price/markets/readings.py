@@ -33,19 +33,22 @@ _MARKET_LIMITS: Final = {
 _DIGEST_CHARS: Final = 16
 
 
-def digest_readings(plan: Plan) -> dict[str, str]:
-    """Return a digest for each of the plan's pairs, which includes its components and rates."""
+def digest_readings(plan: Plan, *, with_names: bool = True) -> dict[str, str]:
+    """Return a digest for each of the plan's pairs, which includes its components and rates.
+
+    `with_names` includes each list of `sources`, even if it selects the sources that were asked.
+    """
     sources = [replace(source, listing=Listing()) for source in plan.sources]
 
     @cache
     def describe(part: str) -> str:
-        named = plan.bounds.get(part, UNBOUNDED).sources or ()
+        named = plan.bounds.get(part, UNBOUNDED).sources if with_names else None
         readings = {
             json.dumps(_describe_reading(source, part), sort_keys=True)
             for source in sources
             if not source.find_exclusion(part)
         }
-        return json.dumps([part, sorted(named), sorted(readings)])
+        return json.dumps([part, sorted(named or ()), sorted(readings)])
 
     digests = {}
     for pair in plan.pairs:

@@ -51,6 +51,8 @@ class Wait(Struct, frozen=True):
     reading: str
     price: int
     proven: int
+    #: An edit's first price since `proven`.
+    first_price: int = 0
     #: How long a jump must last, how long it has, and the round up to which that is counted.
     delay_s: int = 0
     lasted_s: int = 0
@@ -127,7 +129,7 @@ def review(
 
         wait = None
         if is_edited and max_edit_bp is not None:
-            found = Wait(Reason.EDIT, query.round, own.reading, price, reference)
+            found = Wait(Reason.EDIT, query.round, own.reading, price, reference, first_price=price)
             wait = _check_edit(found, before, max_edit_bp)
         if wait is None and _is_far(price, reference, own.max_jump_bp):
             found = Wait(Reason.JUMP, query.round, own.reading, price, reference)
@@ -167,16 +169,17 @@ def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:
 
 def describe_wait(pair: str, wait: Wait) -> str:
     """Return both prices, and what ends the wait."""
-    prices = f"{show_price(wait.price)}, too far from the last proven {show_price(wait.proven)}"
+    too_far = f"too far from the last proven {show_price(wait.proven)}"
     command = f"`gossip-price accept {pair}`"
     if wait.reason is Reason.EDIT:
         return (
-            f"the edited sources give {prices} (maxRolloutChange); revert the edit, or confirm it"
+            f"the edited sources gave {show_price(wait.first_price)}, {too_far} (maxRolloutChange),"
+            f" and now give {show_price(wait.price)}; revert the edit and restart, or confirm it"
             f" with {command}"
         )
     return (
-        f"the sources give {prices} (maxJump); wait until that has lasted"
-        f" {format_duration(wait.delay_s)}, or confirm it with {command}"
+        f"the sources give {show_price(wait.price)}, {too_far} (maxJump); wait until that has"
+        f" lasted {format_duration(wait.delay_s)}, or confirm it with {command}"
     )
 
 
@@ -187,21 +190,19 @@ def show_price(units: int) -> str:
 
 def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:
     """Return the wait of an edited pair, or None if its price confirms the edit."""
-    is_far = _is_far(found.price, found.proven, limit_bp)
-    if before is None or before.reason is not Reason.EDIT or before.reading != found.reading:
-        return found if is_far else None
-    # A market that drifts to the old price does not prove the edit right.
-    if is_far or found.proven == before.proven:
-        return replace(found, first_round=before.first_round)
-    return None
+    wait = found
+    if before and before.reason is Reason.EDIT and before.reading == found.reading:
+        wait = replace(found, first_round=before.first_round)
+        if found.proven == before.proven:
+            # A market that drifts to the old price does not prove the edit right.
+            wait = replace(wait, first_price=before.first_price)
+    return wait if _is_far(wait.first_price, wait.proven, limit_bp) else None
 
 
 def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules) -> Wait:
     """Return the wait of a pair whose price has jumped, with the time that it has lasted."""
     wait = found
-    # One wrong answer must not inherit the time that another price has lasted.
-    is_lasting = before and not _is_far(found.price, before.price, rules.max_jump_bp)
-    if before and before.reason is Reason.JUMP and is_lasting:
+    if before and _is_same_jump(found, before, rules):
         wait = replace(before, reading=found.reading, price=found.price, proven=found.proven)
 
     if not (query.is_probe or wait.is_over):
@@ -211,6 +212,16 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         wait = replace(wait, lasted_s=wait.lasted_s + added_s, counted_round=query.round)
     is_over = wait.is_over or wait.lasted_s >= rules.jump_delay_s
     return replace(wait, delay_s=rules.jump_delay_s, is_over=is_over)
+
+
+def _is_same_jump(found: Wait, before: Wait, rules: PairRules) -> bool:
+    """Return whether a price continues a jump, so that it inherits the time that this has lasted.
+
+    A wrong unit must not. A fall that goes on must, even if each step exceeds a tight `maxJump`.
+    """
+    is_same_side = (found.price > found.proven) == (before.price > found.proven)
+    is_near = not _is_far(found.price, before.price, max(rules.max_jump_bp, MAX_JUMP_BP))
+    return before.reason is Reason.JUMP and is_same_side and is_near
 
 
 def _withhold_derived(

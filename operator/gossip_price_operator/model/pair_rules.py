@@ -139,9 +139,11 @@ def list_changed(running: Pricing, wanted: Pricing, pairs: Collection[str]) -> l
 
 
 def hash_reading(pricing: Pricing, pair: str) -> str:
-    """Return a hash of where and how a pair is read, as a member on a host compares it."""
+    """Return a hash of where and how a pair is read. Naming a source corrects no price."""
     rules = _parse(pricing, [pair])
-    return hash_settings(pricing) if rules is None else digest_readings(rules.plan)[pair]
+    if rules is None:
+        return hash_settings(pricing)
+    return digest_readings(rules.plan, with_names=False)[pair]
 
 
 def hash_sources(pricing: Pricing, pair: str) -> str:

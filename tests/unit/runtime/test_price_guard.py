@@ -52,6 +52,16 @@ async def test_delay_is_rounded_up_to_whole_rounds(member, delay, rounds):
     assert await member.offer(*[1.2] * (rounds + 1)) == [None] * rounds + [1.2]
 
 
+@pytest.mark.parametrize(
+    ("offered", "signed"),
+    [([0.9, 0.8, 0.7], [None, None, 0.7]), ([0.9, 1.1, 0.9, 1.1], [None] * 4)],
+    ids=["a fall that goes on", "both sides"],
+)
+async def test_move_beyond_a_tight_limit_lasts_while_it_stays_on_one_side(member, offered, signed):
+    await member.start(make_spec(limits={"maxJump": "2%"}))
+    assert await member.offer(*offered) == signed
+
+
 async def test_restarts_and_clock_steps_neither_reset_nor_shorten_a_wait(member):
     member.market["ACME"] = 10
     await member.start(may_probe=True)
@@ -136,6 +146,17 @@ async def test_revert_during_a_jump_leaves_only_the_wait_for_the_jump(member):
     assert await member.offer(10) == [None]
     assert member.guard.withheld[ACME].reason == "jump"
     assert await member.offer(10, 10) == [None, 10]
+
+
+async def test_higher_limit_ends_the_wait_only_if_the_first_price_is_within_it(member):
+    await member.start(make_spec({"scale": "1.5"}))
+    assert await member.offer(1) == [None]
+    await member.start(make_spec({"scale": "1.5"}, maxRolloutChange="30%"))
+    assert await member.offer(0.8) == [None]
+    assert "gave 1.5, too far from the last proven 1 " in member.guard.withheld[ACME].detail
+    assert "now give 1.2;" in member.guard.withheld[ACME].detail
+    await member.start(make_spec({"scale": "1.5"}, maxRolloutChange="50%"))
+    assert await member.offer(1) == [1.5]
 
 
 async def test_further_edit_within_the_limit_ends_the_wait(member):
@@ -260,7 +281,7 @@ async def test_acceptance_does_not_cover_another_edit_in_the_same_round(member, 
     member.accept(ACME)
     await member.start(make_spec({"scale": 3}), may_probe=True)
     member.accept()
-    assert "give 3, too far" in capsys.readouterr().out
+    assert "gave 3, too far" in capsys.readouterr().out
 
 
 async def test_acceptance_counts_although_a_round_passes_during_the_command(member):

@@ -95,8 +95,9 @@ async def test_recreated_network_says_why_it_has_no_nodes_until_it_is_forced(bad
         {"pairs": ["BTC-USD", "ETH-USD", {"name": "SOL-USD", "maxPrice": 99999}]},
         make_spec(PAIRS, make_source(aliases={"SOL": "TOK", "BTC": "OLD"})),
         make_spec(PAIRS, make_source(aliases={"SOL": "TOK"}, maxAge="90s")),
+        {"pairs": ["BTC-USD", "ETH-USD", {"name": "SOL-USD", "sources": ["a"]}]},
     ],
-    ids=["resources", "count", "image", "added", "removed", "limit", "alias", "age"],
+    ids=["resources", "count", "image", "added", "removed", "limit", "alias", "age", "named"],
 )
 async def test_unrelated_edit_does_not_release_the_stop(unrelated):
     assert await recreate(await stop(NAMESAKE), unrelated) == []

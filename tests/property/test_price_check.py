@@ -129,3 +129,30 @@ async def test_edit_is_signed_only_if_small_or_accepted_and_other_changes_cost_n
             signed, signed_scale, refused = price, scale, None
         else:
             refused = scale
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+async def test_move_beyond_a_tight_limit_is_signed_once_it_has_lasted_and_repeats(tmp_path, seed):
+    rng = random.Random(seed)  # noqa: S311  # not for secrets
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec(limits={"maxJump": "10%", "jumpDelay": "3m"}))
+    await member.run_round()
+    limit = Decimal("1.1")
+    market = signed = Decimal(1)
+    since_signed = []
+    for _ in range(60):
+        market = round(market * Decimal(rng.choice(["1", "1", "1.02", "0.97", "0.85", "1.2"])), 12)
+        price = market / 2 if rng.random() < 0.1 else market
+        if rng.random() < 0.1:
+            await member.start()
+        if rng.random() < 0.1:
+            await member.offer(None)
+        since_signed.append(price)
+        latest = since_signed[-4:]
+        has_lasted = len(latest) == 4 and len({one > signed for one in latest}) == 1
+        is_due = not is_far(price, signed, limit) or (
+            has_lasted and not is_far(*latest[-2:], limit)
+        )
+        assert (await member.offer(price) != [None]) == is_due
+        if is_due:
+            signed, since_signed = price, []

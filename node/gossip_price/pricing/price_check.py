@@ -202,26 +202,30 @@ def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:
 def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules) -> Wait:
     """Return the wait of a pair whose price has jumped, with the time that it has lasted."""
     wait = found
+    is_repeated = False
     if before and _is_same_jump(found, before, rules):
         wait = replace(before, reading=found.reading, price=found.price, proven=found.proven)
+        # One wrong answer must not be signed because it ends another price's wait.
+        is_repeated = not _is_far(found.price, before.price, rules.max_jump_bp)
 
-    if not (query.is_probe or wait.is_over):
+    if not query.is_probe:
         passed_s = 0 if wait.counted_round is None else query.round - wait.counted_round
         # No outage, restart or clock step may shorten a wait.
         added_s = max(0, min(passed_s, query.interval_s))
         wait = replace(wait, lasted_s=wait.lasted_s + added_s, counted_round=query.round)
-    is_over = wait.is_over or wait.lasted_s >= rules.jump_delay_s
-    return replace(wait, delay_s=rules.jump_delay_s, is_over=is_over)
+    has_lasted = wait.is_over or wait.lasted_s >= rules.jump_delay_s
+    return replace(wait, delay_s=rules.jump_delay_s, is_over=has_lasted and is_repeated)
 
 
 def _is_same_jump(found: Wait, before: Wait, rules: PairRules) -> bool:
     """Return whether a price continues a jump, so that it inherits the time that this has lasted.
 
-    A wrong unit must not. A fall that goes on must, even if each step exceeds a tight `maxJump`.
+    A wrong unit must not. A fall that goes on must, even if a step exceeds a tight `maxJump`.
     """
+    is_unproven = _is_far(before.price, found.proven, rules.max_jump_bp)
     is_same_side = (found.price > found.proven) == (before.price > found.proven)
     is_near = not _is_far(found.price, before.price, max(rules.max_jump_bp, MAX_JUMP_BP))
-    return before.reason is Reason.JUMP and is_same_side and is_near
+    return before.reason is Reason.JUMP and is_unproven and is_same_side and is_near
 
 
 def _withhold_derived(

@@ -98,7 +98,7 @@ async def test_requests_for_a_pending_round_share_one_write(member):
     ("pairs", "rounds"), [(recorder.BATCH_PAIRS, 1), (1, recorder.FETCHED_MAX // 2)]
 )
 async def test_many_quotes_are_written_early(member, monkeypatch, pairs, rounds):
-    monkeypatch.setattr(recorder, "trace", lambda _outcome: {})
+    monkeypatch.setattr(recorder, "trace", lambda _outcome, **_: {})
     outcome = SimpleNamespace(plan=SimpleNamespace(pairs=("ETH-USD",) * pairs))
     for index in range(1, rounds + 1):
         await member.require_no_write()

@@ -54,8 +54,13 @@ async def test_delay_is_rounded_up_to_whole_rounds(member, delay, rounds):
 
 @pytest.mark.parametrize(
     ("offered", "signed"),
-    [([0.9, 0.8, 0.7], [None, None, 0.7]), ([0.9, 1.1, 0.9, 1.1], [None] * 4)],
-    ids=["a fall that goes on", "both sides"],
+    [
+        ([0.9, 0.8, 0.79], [None, None, 0.79]),
+        ([0.9, 1.1, 0.9, 0.9], [None] * 4),
+        ([0.97, 0.97, 0.25, 0.97, 0.97], [None, None, None, None, 0.97]),
+        ([0.8, 0.8, 0.8, 0.2, 0.2, 0.8], [None, None, 0.8, None, None, 0.8]),
+    ],
+    ids=["a fall that goes on", "both sides", "a wrong last answer", "a second jump"],
 )
 async def test_move_beyond_a_tight_limit_lasts_while_it_stays_on_one_side(member, offered, signed):
     await member.start(make_spec(limits={"maxJump": "2%"}))

@@ -207,6 +207,8 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         wait = replace(before, reading=found.reading, price=found.price, proven=found.proven)
         # One wrong answer must not be signed because it ends another price's wait.
         is_repeated = not _is_far(found.price, before.price, rules.max_jump_bp)
+        if not is_repeated:
+            wait = replace(wait, first_round=query.round)  # an acceptance was for another price
 
     if not query.is_probe:
         passed_s = 0 if wait.counted_round is None else query.round - wait.counted_round

@@ -79,6 +79,7 @@ def check_withheld(member, price, end):
     for text in (" ".join(one.split()) for one in texts):
         assert f"{price}, too far from the last proven 0.45" in text
         assert end in text
+    assert "give no" not in texts[1], "the sources are not at fault"
     health = parse_health(httpx.get(f"{member.url}/api/v1/status").content)
     assert health.observations[ACME] == price, "the operator must be able to compare it"
     assert not health.unpriced

@@ -177,9 +177,12 @@ def describe_wait(pair: str, wait: Wait) -> str:
             f" and now give {show_price(wait.price)}; revert the edit and restart, or confirm it"
             f" with {command}"
         )
+    end = f"that has lasted {format_duration(wait.delay_s)}"
+    if wait.lasted_s >= wait.delay_s:
+        end = "two prices in a row are within that limit"
     return (
-        f"the sources give {show_price(wait.price)}, {too_far} (maxJump); wait until that has"
-        f" lasted {format_duration(wait.delay_s)}, or confirm it with {command}"
+        f"the sources give {show_price(wait.price)}, {too_far} (maxJump); wait until {end}, or"
+        f" confirm it with {command}"
     )
 
 
@@ -207,6 +210,9 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         wait = replace(before, reading=found.reading, price=found.price, proven=found.proven)
         # One wrong answer must not be signed because it ends another price's wait.
         is_repeated = not _is_far(found.price, before.price, rules.max_jump_bp)
+        if before.is_over:
+            # An accepted jump counts as one that has lasted.
+            wait = replace(wait, lasted_s=max(wait.lasted_s, rules.jump_delay_s))
         if not is_repeated:
             wait = replace(wait, first_round=query.round)  # an acceptance was for another price
 
@@ -215,7 +221,7 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         # No outage, restart or clock step may shorten a wait.
         added_s = max(0, min(passed_s, query.interval_s))
         wait = replace(wait, lasted_s=wait.lasted_s + added_s, counted_round=query.round)
-    has_lasted = wait.is_over or wait.lasted_s >= rules.jump_delay_s
+    has_lasted = wait.lasted_s >= rules.jump_delay_s
     return replace(wait, delay_s=rules.jump_delay_s, is_over=has_lasted and is_repeated)
 
 

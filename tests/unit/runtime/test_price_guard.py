@@ -298,11 +298,13 @@ async def test_acceptance_counts_although_a_round_passes_during_the_command(memb
     assert await member.offer(1.2) == [2.4]
 
 
-async def test_price_that_leaves_the_accepted_one_is_signed_after_the_delay(member):
-    await member.start(make_spec(limits={"maxJump": "2%"}))
+async def test_price_that_leaves_the_accepted_one_is_signed_once_it_repeats(member):
+    await member.start(make_spec(limits={"maxJump": "2%", "jumpDelay": "30m"}))
     await member.offer(0.8)
     member.accept(ACME)
-    assert await member.offer(0.6, 0.6) == [None, 0.6]
+    assert await member.offer(0.6) == [None]
+    assert "until two prices in a row" in member.guard.withheld[ACME].detail
+    assert await member.offer(0.6) == [0.6]
 
 
 async def test_acceptance_does_not_cover_a_later_wait(member):

@@ -1,8 +1,8 @@
 """Withhold a finished price that is far from its pair's last proven one.
 
 More members do not help if all read the same wrong number. A jump therefore waits until it has
-lasted, and the first price after an edit waits until the user has confirmed it. This is the only
-pricing rule that depends on the past. docs/reference/pricing.md states it for users.
+lasted, and the first price after an edit waits until the user has confirmed it.
+docs/reference/pricing.md states the rule for users.
 """
 
 from __future__ import annotations
@@ -81,13 +81,14 @@ class Review(NamedTuple):
 
 def make_rules(plan: Plan) -> dict[str, PairRules]:
     """Return the rules of the plan's pairs."""
+    polls_s = {one.name: one.poll_interval_s for one in plan.sources if one.poll_interval_s}
     rules = {}
     for pair, reading in digest_readings(plan).items():
         bounds = plan.bounds.get(pair, UNBOUNDED)
         rules[pair] = PairRules(
             reading,
             max_jump_bp=bounds.max_jump or MAX_JUMP_BP,
-            jump_delay_s=bounds.jump_delay or JUMP_DELAY_S,
+            jump_delay_s=bounds.jump_delay or _find_default_delay_s(plan, pair, polls_s),
             components=tuple(sorted(plan.list_components(pair) - {pair})),
         )
     return rules
@@ -189,6 +190,16 @@ def describe_wait(pair: str, wait: Wait) -> str:
 def show_price(units: int) -> str:
     """Format a price for a message."""
     return shorten(Decimal(units).scaleb(-PRICE_DECIMALS))
+
+
+def _find_default_delay_s(plan: Plan, pair: str, polls_s: Mapping[str, int]) -> int:
+    """Return a delay that outlasts one answer of an input whose sources are all polled."""
+    delay_s = JUMP_DELAY_S
+    for part in plan.list_inputs(pair) if polls_s else ():
+        if row := plan.find_row(part):
+            answer_s = min((polls_s.get(name, 0) for name in row.origins), default=0)
+            delay_s = max(delay_s, answer_s + 1)
+    return delay_s
 
 
 def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:

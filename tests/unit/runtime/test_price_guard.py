@@ -67,6 +67,19 @@ async def test_move_beyond_a_tight_limit_lasts_while_it_stays_on_one_side(member
     assert await member.offer(*offered) == signed
 
 
+@pytest.mark.parametrize(
+    ("limits", "rounds"),
+    [({}, 6), ({"jumpDelay": "1m"}, 1), ({"sources": ["acme", "eth"]}, 2)],
+    ids=["default", "explicit", "beside an unpolled source"],
+)
+async def test_default_delay_outlasts_one_answer_of_a_polled_source(member, limits, rounds):
+    member.market["ACME"] = 100
+    await member.start(
+        make_spec({"pollInterval": "5m", "maxAge": "5m"}, limits=limits), checks_edits=False
+    )
+    assert await member.offer(*[100] * (rounds + 1)) == [None] * rounds + [100]
+
+
 async def test_restarts_and_clock_steps_neither_reset_nor_shorten_a_wait(member):
     member.market["ACME"] = 10
     await member.start(may_probe=True)

@@ -134,16 +134,17 @@ def configure(parser: argparse.ArgumentParser) -> None:
         " would. If no source is configured, it queries all built-in sources (presets), and"
         " --cross-check compares the default source with the others. Exit codes: 0 all sources"
         " agree; 1 a source failed or deviates by more than 1%, a pair, component or conversion"
-        " rate has no price, or a pair has too few sources that are fast enough for the interval; 2"
-        " the configuration is invalid and no source was queried."
+        " rate has no price, a pool's tokens are in the wrong order, or a pair has too few sources"
+        " that are fast enough for the interval; 2 the configuration is invalid and no source was"
+        " queried."
     )
 
 
 def run(options: argparse.Namespace) -> int:
     """Query the sources and print the results.
 
-    Returns 0 if all sources agree, 1 if a source fails or deviates or a price is missing or late,
-    and 2 if the configuration is invalid.
+    Returns 0 if all sources agree, 1 if a source fails or deviates or a price is missing, late or
+    reversed, and 2 if the configuration is invalid.
     """
     try:
         query = _read_query(options)
@@ -156,7 +157,8 @@ def run(options: argparse.Namespace) -> int:
     prices = [one for one in results.prices if one.pair in listed]
     bands = _compute_bands(query.pairs, results.prices)
     late_pairs = _find_late_pairs(query, results)
-    warnings = _list_warnings(query, results, late_pairs)
+    reversals = _list_reversals(query, results.pools)
+    warnings = _list_warnings(query, results, late_pairs) + reversals
     outcome = results.outcome
     comparisons = None
     if options.cross_check:
@@ -189,7 +191,7 @@ def run(options: argparse.Namespace) -> int:
         is_ok = not any(map(_has_problem, results.responses))
     else:
         is_ok = not any(one.problem for one in comparisons)
-    if is_ok and not unpriced and not late_pairs:
+    if is_ok and not unpriced and not late_pairs and not reversals:
         return EXIT_OK
     if query.settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
         print(f"gossip-price sources: {unused}", file=sys.stderr)
@@ -359,6 +361,28 @@ def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) 
             " source, or use longer rounds"
         )
     warnings += find_deviation_warnings(query.max_deviation_bp)
+    return warnings
+
+
+def _list_reversals(query: _Query, pools: Pools) -> list[str]:
+    """Return a warning for each pool in which only the wrong token has the symbol of the base.
+
+    Anyone can give a token any symbol, so a node makes no such check.
+    """
+    inverted = {source.name for source in query.settings.sources if source.inverted}
+    warnings = []
+    for (name, pair), pool in pools.items():
+        symbol = pair.partition("-")[0]
+        tokens = {"base": pool.base, "quote": pool.quote}
+        fields = [field for field, token in tokens.items() if token.has_symbol(symbol)]
+        wrong = "base" if name in inverted else "quote"
+        if fields == [wrong]:
+            cause = f"the pool's `{wrong}` has the symbol {symbol}"
+            if name in inverted:
+                cause += " and the source is `inverted`"
+            warnings.append(
+                f"{name} gives the reciprocal of {pair}, because {cause}; swap `base` and `quote`"
+            )
     return warnings
 
 

@@ -26,6 +26,10 @@ class Token(NamedTuple):
     address: str
     symbol: str | None
 
+    def has_symbol(self, symbol: str) -> bool:
+        """Return whether the token has a pair's symbol, which is in upper case."""
+        return self.symbol is not None and self.symbol.upper() == symbol
+
 
 class Samples(NamedTuple):
     """The sample with the median liquidity, the range of all prices, and how many count."""

@@ -37,6 +37,7 @@ def make_price_source(
             [Problem("GP_PRICE_BOUNDS", None, one, is_sentence=True) for one in problems]
         )
     proxy = settings.read_source_proxy()
+    seed = settings.pool_seed
     try:
         return HttpPriceSource(
             settings.sources,
@@ -53,6 +54,7 @@ def make_price_source(
             unchanged=unchanged,
             proxy=proxy,
             ca_file=settings.source_ca_file,
+            pool_seed=None if seed is None else seed.get_secret_value(),
         )
     except ValueError as error:
         raise SettingsError([Problem("GP_SOURCES", None, str(error), is_sentence=True)]) from error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -95,6 +96,7 @@ def make_node_children(
             grace_s=HELPER_GRACE_S,
         )
     ]
+    pool_seed = secrets.token_hex()
     for number, node in enumerate(network.nodes, 1):
         own = {
             "GP_BOOTSTRAP": "false",
@@ -104,6 +106,7 @@ def make_node_children(
             "GP_HTTPADDR": layout.get_http(number),
             "GP_IDENTITYKEY_FILE": str(node.identity_key),
             "GP_JOURNAL_FILE": str(node.journal),
+            "GP_POOL_SEED": pool_seed,
             "GP_SIGNINGKEY_FILE": str(node.signing_key),
             **prices,
             **make_transport_variables(transport, number),

@@ -1,14 +1,19 @@
 """The price of a `pool` market: the median of its state at one block from each of nine periods.
 
-The periods are fixed in UTC, so the price depends only on the chain and the time. An excursion that
-is shorter than three periods touches at most four of them. The other five samples then still give a
-price, and the median lies among theirs.
+The periods are fixed in UTC. An excursion that is shorter than three periods touches at most four
+of them. The other five samples then still give a price, and the median lies among theirs.
+
+A secret seed selects a second in each period, and one of the blocks whose states held in it.
+Nothing from the chain enters that choice, because a trader can predict hashes and add blocks. The
+chance of being sampled is thus at most the share of the seconds in which the trader held the pool.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import hmac
+from collections.abc import Iterator, Sequence
 from decimal import Context, Decimal
+from itertools import count
 from math import ceil
 from statistics import median_low
 from typing import Final, NamedTuple
@@ -29,6 +34,13 @@ class Period(NamedTuple):
 
     start_s: int
     end_s: int
+
+
+class Instant(NamedTuple):
+    """The second in which a period is sampled. `pick` chooses among that second's blocks."""
+
+    time_s: int
+    pick: int
 
 
 class PoolState(NamedTuple):
@@ -56,12 +68,33 @@ def list_periods(window_s: int, round_s: int) -> list[Period]:
     return [Period(start_s, start_s + period_s) for start_s in starts]
 
 
-def choose_block(first: int, last: int, last_hash: int) -> int:
-    """Return a period's sample among the blocks `first` to `last`, whose states held during it.
+def draw_instant(seed: bytes, period: Period) -> Instant:
+    """Return a period's instant. Members agree on it, so a release must not change this."""
+    digest = hmac.digest(seed, f"{period.start_s} {period.end_s}".encode(), "sha256")
+    pick, age_s = divmod(int.from_bytes(digest), period.end_s - period.start_s)
+    return Instant(period.end_s - age_s, pick)
 
-    A trader learns the hash only afterwards. With fixed blocks, five swaps could set the price.
+
+def list_instants(seed: bytes, window_s: int, round_s: int) -> list[Instant]:
+    """Return the instants that price a round at this Unix time, oldest first."""
+    return [draw_instant(seed, period) for period in list_periods(window_s, round_s)]
+
+
+def draw_instants(seed: bytes, window_s: int, from_s: int) -> Iterator[Instant]:
+    """Yield the instants after the Unix time `from_s`, without end."""
+    period_s = compute_period_s(window_s)
+    for start_s in count(from_s // period_s * period_s, period_s):
+        instant = draw_instant(seed, Period(start_s, start_s + period_s))
+        if instant.time_s > from_s:
+            yield instant
+
+
+def choose_block(first: int, last: int, instant: Instant) -> int:
+    """Return the sample among the blocks `first` to `last`, whose states held in its second.
+
+    If it were always the last, a trader would need to hold only one of each second's blocks.
     """
-    return last - last_hash % (last - first + 1)
+    return last - instant.pick % (last - first + 1)
 
 
 def compute_pool_price(states: Sequence[PoolState], floor: int) -> Decimal:

@@ -5,6 +5,7 @@ It has no EVM: tests/chain has the real contracts. Times are seconds since `STAR
 
 from __future__ import annotations
 
+import hmac
 import math
 from bisect import bisect_right
 from dataclasses import dataclass, field
@@ -13,6 +14,7 @@ from hashlib import sha256
 
 from gossip_price.crypto import keccak256
 from support.sources.preset_world import START_S, Member, World
+from support.sources.price_observer import POOL_SEED
 from support.sources.rpc_provider import MULTICALL, CallError, Provider
 
 BASE, QUOTE = f"0x{1:040}", f"0x{2:040}"
@@ -26,17 +28,23 @@ BLOCK_GAPS = {
     "random": lambda rng: rng.expovariate(1 / 3),
     "on demand": lambda rng: rng.choice([0, 0, 0.3, 1, 1, 5, 20, 150]),
 }
-#: How endpoints without a block's state respond, apart from "latest", which uses the latest state.
+#: How endpoints without a block's state respond, unless they use one of `LATEST`.
 PRUNED = {
     "geth": "missing trie node 5f2c (path ) state 0x5f2c is not available",
     "unknown words": "archive data needs a paid plan",
     "empty": None,
 }
+#: What a call takes from the latest block on endpoints that use its state instead.
+LATEST = {
+    "latest": ("state", "time", "number"),
+    "latest with the number": ("state", "time"),
+    "latest under the header": ("state",),
+}
 _FUNCTIONS = {
     keccak256(f"{name}()".encode())[:4]: name
     for name in (
         *("token0", "token1", "decimals", "price0CumulativeLast", "getReserves"),
-        "getCurrentBlockTimestamp",
+        *("kLast", "getCurrentBlockTimestamp", "getBlockNumber"),
     )
 }
 
@@ -78,25 +86,35 @@ class Chain:
         price, liquidity = self.state(pool, block)
         return round(liquidity / math.sqrt(price)), round(liquidity * math.sqrt(price))
 
+    def find_update_s(self, pool, block):
+        """Return when a pool's state last changed, looking back at most 1,000 blocks."""
+        oldest = max(0, block - 1_000)
+        while block > oldest and self.state(pool, block - 1) == self.state(pool, block):
+            block -= 1
+        return self.times_s[block]
+
     def get_units(self, pool, block):
         """Return a pool's price as a member would sign it."""
         base, quote = self.get_reserves(pool, block)
         return round(Fraction(quote, base) * 10**18)
 
-    def list_samples(self, round_s, window_s=600):
-        """Return the blocks that the manual says a round samples."""
+    def list_samples(self, round_s, window_s=600, seed=POOL_SEED):
+        """Return the blocks that every release must sample for a round, newest first."""
         period_s = math.ceil(window_s / 9)
         end_s = (START_S + round_s - 15) // period_s * period_s - START_S
         samples = []
         for age in range(9):
-            last = self.find_block(end_s - age * period_s)
-            held = range(last, self.find_block(end_s - (age + 1) * period_s) - 1, -1)
-            samples.append(held[int(self.get_hash(last), 16) % len(held)])
+            until_s = end_s - age * period_s
+            text = f"{START_S + until_s - period_s} {START_S + until_s}"
+            drawn = int(hmac.new(seed, text.encode(), sha256).hexdigest(), 16)
+            second = until_s - drawn % period_s
+            held = range(self.find_block(second), self.find_block(second - 1) - 1, -1)
+            samples.append(held[drawn // period_s % len(held)])
         return samples
 
-    def compute_median(self, round_s, window_s=600, pool=0):
+    def compute_median(self, round_s, window_s=600, pool=0, seed=POOL_SEED):
         """Return the price of a pool that always meets its floor."""
-        blocks = self.list_samples(round_s, window_s)
+        blocks = self.list_samples(round_s, window_s, seed)
         return sorted(self.get_units(pool, block) for block in blocks)[4]
 
 
@@ -106,9 +124,13 @@ class PoolProvider(Provider):
 
     chain: Chain = None
     lag_s: float = 0
-    #: How many blocks have their state, and how the others fail: one of `PRUNED`, or "latest".
+    #: How many blocks have their state, and how the others fail: a key of `PRUNED` or `LATEST`.
     kept: float = math.inf
     pruned: str = "geth"
+    #: Whether every call sees the latest block's time, as on Cronos.
+    has_current_time: bool = False
+    #: Whether reserves have the time of their last change. Otherwise they imitate the other kinds.
+    is_dated: bool = False
     #: Whether a call without an address works. The only such call asks for the time.
     runs_code: bool = True
     #: Takes a request's method, its parameters and the time, and may raise `CallError`.
@@ -129,30 +151,36 @@ class PoolProvider(Provider):
             return {"number": hex(block), "timestamp": hex(time_s), "hash": hash_}
         if method == "eth_call":
             block = head if params[1] == "latest" else int(params[1], 16)
+            latest = ("time",) if self.has_current_time else ()
             if block <= head - self.kept:
                 if self.pruned == "empty":
                     return "0x"
-                if self.pruned != "latest":
+                if self.pruned in PRUNED:
                     raise CallError(PRUNED[self.pruned])
-                block = head
+                latest += LATEST[self.pruned]
+            state, dated, number = (
+                head if part in latest else block for part in ("state", "time", "number")
+            )
+            self._context = START_S + self.chain.times_s[dated], number
             if "to" not in params[0]:
                 if not self.runs_code:
                     raise CallError("missing field `to`")
-                return f"0x{START_S + self.chain.times_s[block]:064x}"
-            params = [params[0], hex(block)]
+                return "0x{:064x}{:064x}".format(*self._context)
+            params = [params[0], hex(state)]
         return super()._execute(method, params, unix_s)
 
     def _call(self, address, data, block, *, is_batch):
         function = _FUNCTIONS.get(data[:4])
         if address == MULTICALL:
-            return (START_S + self.chain.times_s[block]).to_bytes(32)
+            return self._context[function == "getBlockNumber"].to_bytes(32)
         pool = int(address[2:]) - 500
         if pool < 0:
             return super()._call(address, data, block, is_batch=is_batch)
         if self.chain.state(pool, block) is None:
             return b""
         if function == "getReserves":
-            words = [*self.chain.get_reserves(pool, block), 0]
+            updated_s = START_S + self.chain.find_update_s(pool, block) if self.is_dated else 0
+            words = [*self.chain.get_reserves(pool, block), updated_s]
         elif function is None:
             raise CallError("execution reverted")
         else:

@@ -17,6 +17,7 @@ from support.sources.canned_server import CannedServer, ManualClock, make_respon
 NOW_S = 1_700_000_000
 PAIR = "ETH-USD"
 ONE = 10**18
+POOL_SEED = b"shared by the members"
 
 #: Loading the CA bundle would take most of the time of these tests.
 _make_tls = cache(make_tls)
@@ -41,6 +42,7 @@ def make_observer(*sources: Source, min_sources: int = 1, **options: Any) -> Htt
         "max_age_s": 60,
         "timeout_s": 5,
         "clock": (clock := options.get("clock") or ManualClock(NOW_S * 1_000 + 999)),
+        "pool_seed": POOL_SEED,
         "jitter": lambda: 0.5,
         "sleep": Pauses(clock),
     }

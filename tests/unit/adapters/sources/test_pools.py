@@ -172,20 +172,6 @@ def test_market_that_keeps_failing_does_not_hold_back_the_samples(chain):
     assert round(result[0].price * ONE) == chain.compute_median(0)
 
 
-def test_header_without_a_hash_is_requested_again(chain):
-    provider = PoolProvider(chain=chain)
-
-    def execute(method, params, unix_s):
-        result = PoolProvider._execute(provider, method, params, unix_s)
-        is_faulty = method == "eth_getBlockByNumber" and 61 < unix_s - START_S < 170
-        return result | {"hash": None} if is_faulty else result
-
-    provider._execute = execute
-    results = observe(provider, 241)
-    assert "has no hash" in results[120].detail
-    assert round(results[240].price * ONE) == chain.compute_median(240)
-
-
 def test_one_refusal_does_not_stop_pools_that_need_the_rounds_requests(chain):
     provider = PoolProvider(chain=chain, code=b"")
     provider._admit = lambda unix_s: not 100 < unix_s - START_S < 102

@@ -37,10 +37,6 @@ class BlockTimes:
         first = max((header.number for header in headers if header.time_s <= before_s), default=0)
         self._headers = {header.number: header for header in headers if header.number >= first}
 
-    def discard(self, header: Header) -> None:
-        """Drop a header, so that the next search requests it again."""
-        self._headers.pop(header.number, None)
-
     def get(self, time_s: int, head: Header) -> Header | None:
         """Return the last block that is not dated after `time_s`, if that needs no request."""
         if head.time_s <= time_s:

@@ -1,10 +1,11 @@
-"""Read each sample between rounds, as soon as its period has ended on the chain."""
+"""Read each sample between rounds, as soon as its second has passed on the chain."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
+from itertools import takewhile
 from math import ceil, inf
 from typing import Final
 
@@ -19,13 +20,14 @@ from gossip_price.markets.sources import Source
 from gossip_price.ports import Clock
 from gossip_price.pricing.pool_median import (
     DELAY_S,
-    Period,
+    Instant,
     compute_period_s,
+    draw_instants,
     list_periods,
 )
 from gossip_price.pricing.quotes import SourceError
 
-#: How long after a period's end the node first looks for a later block.
+#: How long after an instant the node first looks for a later block.
 _LOOK_AFTER_S: Final = 2
 #: Bounds of the backoff while samples fail. The lower one is also the time between those looks.
 _RETRY_S_MIN: Final = 3
@@ -42,12 +44,15 @@ class Follower:
         chain: Chain,
         endpoint: RpcEndpoint,
         clock: Clock,
+        *,
+        seed: bytes,
     ) -> None:
         self._sampler = sampler
         self._source = source
         self._chain = chain
         self._endpoint = endpoint
         self._clock = clock
+        self._seed = seed
         self._retry_s = 0
         self._followed: tuple[Sequence[Pool], Timing] | None = None
         self._task: asyncio.Task[None] | None = None
@@ -73,20 +78,22 @@ class Follower:
 
     async def _follow(self, pools: Sequence[Pool], timing: Timing) -> None:
         rpc = Reader(self._endpoint, Pacer(self._endpoint.throttle, timing, self._clock))
-        lengths_s = {compute_period_s(pool.window) for pool in pools}
+        windows_s = {pool.window for pool in pools}
+        # No two instants are further apart, so this matters only if the clock has been set back.
+        sleep_s_max = 2 * compute_period_s(min(windows_s))
         while True:
             ended_s = self._get_time_s() - _LOOK_AFTER_S
-            due_s = min((ended_s // one + 1) * one for one in lengths_s) + _LOOK_AFTER_S
+            coming = min(next(draw_instants(self._seed, one, ended_s)) for one in windows_s)
+            due_s = coming.time_s + _LOOK_AFTER_S
             retry_s = await self._read_ended(pools, ended_s, timing, rpc)
-            # A period's length is the limit if the clock has been set back.
-            await asyncio.sleep(min(due_s - self._get_time_s(), retry_s, *lengths_s))
+            await asyncio.sleep(min(due_s - self._get_time_s(), retry_s, sleep_s_max))
 
     async def _read_ended(
         self, pools: Sequence[Pool], ended_s: int, timing: Timing, rpc: Reader
     ) -> float:
-        """Read the coming rounds' periods up to `ended_s`, and return how soon to try again."""
+        """Read the coming rounds' samples up to `ended_s`, and return how soon to try again."""
         round_s = self._find_next_round(pools, timing.interval_s)
-        wanted = _list_wanted(pools, round_s, ended_s)
+        wanted = self._list_wanted(pools, round_s, ended_s)
         if not wanted:
             return inf
         try:
@@ -94,9 +101,9 @@ class Follower:
             now_s = self._get_time_s()
             check_age(self._chain, head, now_s)
             self._sampler.forget(now_s, head)
-            # Until a later block exists or the delay is over, a period may still gain blocks.
+            # Until a later block exists or the delay is over, a second may still gain blocks.
             closed_s = min(ended_s, max(head.time_s - 1, now_s - DELAY_S))
-            closed = _list_wanted(pools, round_s, closed_s)
+            closed = self._list_wanted(pools, round_s, closed_s)
             lacking = [pool for pool in pools if self._sampler.lacks(pool, closed, head)]
             if lacking:
                 check_chain_id(self._chain, await rpc.request("eth_chainId"))
@@ -109,6 +116,18 @@ class Follower:
             return self._back_off()
         self._retry_s = 0
         return inf
+
+    def _list_wanted(
+        self, pools: Iterable[Pool], round_s: int, ended_s: int
+    ) -> dict[int, list[Instant]]:
+        """Return, by window, the instants up to `ended_s` that this or a later round can need."""
+        wanted = {}
+        for window_s in {pool.window for pool in pools}:
+            start_s = list_periods(window_s, round_s)[0].start_s
+            instants = draw_instants(self._seed, window_s, start_s)
+            if passed := list(takewhile(lambda one: one.time_s <= ended_s, instants)):
+                wanted[window_s] = passed
+        return wanted
 
     def _find_next_round(self, pools: Sequence[Pool], interval_s: int) -> int:
         """Return the Unix time of the next round that may query the source."""
@@ -126,17 +145,6 @@ class Follower:
 
     def _get_time_s(self) -> int:
         return self._clock.now().wall_ms // 1_000
-
-
-def _list_wanted(pools: Iterable[Pool], round_s: int, ended_s: int) -> dict[int, list[Period]]:
-    """Return, by window, the periods up to `ended_s` that this round or a later one can need."""
-    wanted = {}
-    for window_s in {pool.window for pool in pools}:
-        period_s = compute_period_s(window_s)
-        ends = range(list_periods(window_s, round_s)[0].end_s, ended_s + 1, period_s)
-        if ends:
-            wanted[window_s] = [Period(end_s - period_s, end_s) for end_s in ends]
-    return wanted
 
 
 def _raise_bug(task: asyncio.Task[None]) -> None:

@@ -49,6 +49,7 @@ _WITH_RESERVES: Final = (Kind.SOLIDLY_VOLATILE, Kind.SOLIDLY_STABLE, Kind.UNISWA
 _POOLS_SLOT: Final = 6
 _LIQUIDITY_OFFSET: Final = 3
 _NATIVE_DECIMALS: Final = 18
+_UNSUPPORTED: Final = "the exchange may be unsupported (see docs/run/sources.md)"
 
 
 class Layout(NamedTuple):
@@ -89,6 +90,10 @@ class Layout(NamedTuple):
             depth=ARITHMETIC.divide(raw_depth, self.quote_unit),
         )
 
+    def read_update_time_s(self, outputs: Outputs) -> int:
+        """Return when the reserves last changed, or 0 if the pool does not say."""
+        return read_words(self.calls[0], outputs)[2] if self.kind in _WITH_RESERVES else 0
+
 
 def list_probes(pool: Pool) -> list[Call]:
     """Return the calls whose outputs `recognise` needs. Some of them revert for every pool."""
@@ -96,7 +101,7 @@ def list_probes(pool: Pool) -> list[Call]:
     if pool.v4 is not None:
         return [_list_v4_calls(pool)[0], *decimals]
     # The tokens come last, because a call in a batch can change what the later ones read.
-    return [*_list_marks(pool), *list_token_calls(pool.address), *decimals]
+    return [*_list_marks(pool), _make_k_call(pool), *list_token_calls(pool.address), *decimals]
 
 
 def recognise(pool: Pool, outputs: Outputs) -> Layout:
@@ -121,6 +126,11 @@ def _list_marks(pool: Pool) -> list[Call]:
     return [Call(pool.address, function, words=0) for function in _MARKS]
 
 
+def _make_k_call(pool: Pool) -> Call:
+    """Weighted forks of Uniswap v2 have its other functions, but no product of the reserves."""
+    return Call(pool.address, "kLast()")
+
+
 def _has_result(call: Call, outputs: Outputs) -> bool:
     return isinstance(outputs[call], str) and outputs[call] != "0x"
 
@@ -131,10 +141,14 @@ def _find_kind(pool: Pool, outputs: Outputs) -> tuple[Kind, tuple[Call, ...]]:
     if mark is None:
         detail = (
             f"{pool.address} lacks the functions of a Uniswap v2, Uniswap v3, Solidly or Algebra"
-            " pool; check the address, or add `v4` if it is Uniswap v4's PoolManager"
+            " pool; check the address, or add `v4` if it is Uniswap v4's PoolManager; otherwise"
+            f" {_UNSUPPORTED}"
         )
         raise SourceError(Reason.RPC, detail)
     kind = _MARKS[mark.function]
+    if kind is Kind.UNISWAP_V2 and not _has_result(_make_k_call(pool), outputs):
+        detail = f"{pool.address} lacks kLast(), so its curve may not be Uniswap v2's"
+        raise SourceError(Reason.RPC, f"{detail}; {_UNSUPPORTED}")
     if kind is Kind.SOLIDLY_VOLATILE and read_words(mark, outputs)[0]:
         kind = Kind.SOLIDLY_STABLE
     if kind in _WITH_RESERVES:
@@ -151,10 +165,10 @@ def _list_v4_calls(pool: Pool) -> tuple[Call, ...]:
 def _check_v4_pool(pool: Pool, price_call: Call, outputs: Outputs) -> None:
     if not _has_result(price_call, outputs):
         detail = f"{pool.address} is not Uniswap v4's PoolManager; check the address, or omit `v4`"
-        raise SourceError(Reason.RPC, detail)
+        raise SourceError(Reason.RPC, f"{detail}; otherwise {_UNSUPPORTED}")
     if not read_words(price_call, outputs)[0]:
         detail = f"the PoolManager has no pool with the ID {pool.id}; correct base, quote and v4"
-        raise SourceError(Reason.WRONG_PAIR, detail)
+        raise SourceError(Reason.WRONG_PAIR, f"{detail}; otherwise {_UNSUPPORTED}")
 
 
 def _read_unit(token: str, outputs: Outputs) -> int:

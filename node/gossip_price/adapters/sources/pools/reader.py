@@ -17,8 +17,8 @@ from gossip_price.adapters.sources.rpc_endpoint import EndpointError, RpcEndpoin
 from gossip_price.pricing.quotes import SourceError
 from gossip_price.pricing.reasons import Reason
 
-#: Creation code that returns the block's time: TIMESTAMP, stored at 0, and a RETURN of that word.
-_TIME_CODE: Final = "0x4260005260206000f3"
+#: Creation code that stores TIMESTAMP and NUMBER, and returns those two words.
+_CONTEXT_CODE: Final = "0x426000524360205260406000f3"
 
 
 @dataclass(frozen=True)
@@ -74,10 +74,10 @@ class Reader:
         detail = f"the endpoint lacks block {number}; use another endpoint or a shorter window"
         raise EndpointError(Reason.RPC, detail)
 
-    async def call_for_time(self, block: int) -> str | SourceError:
-        """Return the Unix time that a call at a block sees, in hex, or why that call failed."""
+    async def call_for_context(self, block: int) -> str | SourceError:
+        """Return the time and the number that a call at a block sees, in hex, or why it failed."""
         try:
-            response = await self.request("eth_call", {"data": _TIME_CODE}, hex(block))
+            response = await self.request("eth_call", {"data": _CONTEXT_CODE}, hex(block))
         except SourceError as error:
             return error.with_traceback(None)
         return response.find_text(("result",))

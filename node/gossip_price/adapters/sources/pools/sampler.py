@@ -15,17 +15,19 @@ from gossip_price.adapters.sources.chain_head import Header
 from gossip_price.adapters.sources.contract_calls import make_quote
 from gossip_price.adapters.sources.pools.description import PoolDescription, describe_pool
 from gossip_price.adapters.sources.pools.kinds import Layout, list_probes, recognise
+from gossip_price.adapters.sources.pools.past_state import Failures
 from gossip_price.adapters.sources.pools.reader import Reader
-from gossip_price.adapters.sources.pools.window import Failures, Window
+from gossip_price.adapters.sources.pools.window import Window
 from gossip_price.adapters.sources.retries import TRANSIENT
 from gossip_price.adapters.sources.rpc_endpoint import RpcEndpoint
 from gossip_price.markets.chain_markets import Chain, Pool, parse_word
 from gossip_price.markets.sources import Source
 from gossip_price.pricing.pool_median import (
     SAMPLES,
-    Period,
+    Instant,
     PoolState,
     compute_pool_price,
+    list_instants,
     list_periods,
 )
 from gossip_price.pricing.quotes import QuoteResult, SourceError
@@ -38,8 +40,9 @@ _KEEP_S: Final = 60
 class PoolSampler:
     """The pools of one source."""
 
-    def __init__(self, source: Source, chain: Chain, endpoint: RpcEndpoint) -> None:
+    def __init__(self, source: Source, chain: Chain, endpoint: RpcEndpoint, seed: bytes) -> None:
         self._source = source
+        self._seed = seed
         self._endpoint = endpoint
         self._has_multicall = False
         self._layouts: dict[Pool, Layout] = {}
@@ -55,8 +58,8 @@ class PoolSampler:
         """Return the results of the pools whose samples for a round have all been read."""
         self.forget(round_s, head)
         for window_s, group in _group_by_window(pools).items():
-            periods = list_periods(window_s, round_s)
-            self._states |= self._windows[window_s].list_states(group, periods, head)
+            instants = list_instants(self._seed, window_s, round_s)
+            self._states |= self._windows[window_s].list_states(group, instants, head)
         complete = filter(self.was_complete, pools)
         return {pool: self._make_result(pool, head) for pool in complete}
 
@@ -71,9 +74,9 @@ class PoolSampler:
         urgent = pools
         if can_wait and self._endpoint.throttle.has_just_refused():
             urgent = [pool for pool in pools if len(self._states[pool]) == SAMPLES - 1]
-        periods = {pool.window: list_periods(pool.window, round_s) for pool in urgent}
+        instants = {pool.window: list_instants(self._seed, pool.window, round_s) for pool in urgent}
         rpc = Reader(self._endpoint, repeats=READ_ATTEMPTS - 1)
-        failures = await self.read(urgent, periods, head, rpc)
+        failures = await self.read(urgent, instants, head, rpc)
         results = {**failures, **self.get_results(pools, head, round_s)}
         return {pool: results.get(pool) or self._explain_deferred(pool) for pool in pools}
 
@@ -87,19 +90,19 @@ class PoolSampler:
         """Return whether the latest round had all samples of a pool."""
         return len(self._states.get(pool, ())) == SAMPLES
 
-    def lacks(self, pool: Pool, periods: Mapping[int, Sequence[Period]], head: Header) -> bool:
-        """Return whether a pool lacks a sample in the periods of its window."""
-        own = periods.get(pool.window, ())
+    def lacks(self, pool: Pool, instants: Mapping[int, Sequence[Instant]], head: Header) -> bool:
+        """Return whether a pool lacks a sample at the instants of its window."""
+        own = instants.get(pool.window, ())
         return len(self._windows[pool.window].list_states([pool], own, head)[pool]) < len(own)
 
     async def read(
         self,
         pools: Sequence[Pool],
-        periods: Mapping[int, Sequence[Period]],
+        instants: Mapping[int, Sequence[Instant]],
         head: Header,
         rpc: Reader,
     ) -> Failures:
-        """Read the pools' missing samples in the periods of their window."""
+        """Read the pools' missing samples at the instants of their window."""
         failures: Failures = {}
 
         async def recognise_pool(pool: Pool) -> None:
@@ -115,7 +118,7 @@ class PoolSampler:
             if layouts:
                 window = self._windows[window_s]
                 read = window.read_in_turn if rpc.is_paced else window.read_at_once
-                failures.update(await read(layouts, periods[window_s], head, rpc))
+                failures.update(await read(layouts, instants[window_s], head, rpc))
 
         try:
             if pools and not self._has_multicall:

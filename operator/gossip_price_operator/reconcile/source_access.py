@@ -37,6 +37,7 @@ async def check_source_access(
         **dict.fromkeys(await _list_database_secrets(kube, gathered, network), "database access"),
         **dict.fromkeys(_list_wallet_secrets(network), "wallet"),
         **dict.fromkeys(_list_key_secrets(gathered, network), "keys"),
+        names.pool_seed(network.metadata.name): "pool seed",
     }
     for path, secret in references:
         if secret in contents:

@@ -2,8 +2,9 @@
 
 `render` returns the manifests that are kept up to date with server-side apply. It omits objects
 that are only created once: the key Secrets (`keys`), the database Secret
-(`postgres.make_postgres_secret`) and the migration Job (`migration`). It also omits the objects
-of pushers (`pusher`) and read replicas (`replicas`), which are reconciled separately.
+(`postgres.make_postgres_secret`), the seed (`pool_seed`) and the migration Job (`migration`). It
+also omits the objects of pushers (`pusher`) and read replicas (`replicas`), which are reconciled
+separately.
 """
 
 from __future__ import annotations

@@ -14,13 +14,15 @@ from gossip_price.cli.network import make_network
 from gossip_price.spec.parse import make_resource, parse_network
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment
 from support.sources.canned_server import CannedServer, make_response
+from support.sources.pool_chain import make_market, make_source
 
 MARK = "hunter2"
-PAGES = ("/metrics", "/api/v1/status", "/api/v1/network", "/api/v1/rounds", "/api/v1/prices")
+ROUTES = ("status", "network", "rounds", "prices", "sources")
+PAGES = ("/metrics", *(f"/api/v1/{route}" for route in ROUTES))
 
 
 @pytest.mark.slow
-async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_path: Path) -> None:
+async def test_secrets_appear_in_no_log_response_or_metric(tmp_path: Path) -> None:
     network = make_network(tmp_path, parse_network(make_resource({"price": {"interval": 2}})).spec)
     node = network.nodes[0]
     port = find_free_ports(2)
@@ -33,9 +35,11 @@ async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_p
         "headers": {"X-Key": {"file": str(token)}},
         "query": {"key": {"env": "PAID_TOKEN"}},
     }
+    pool = make_source([make_market() | {"pair": "ETH-USD"}]) | {"url": "http://chain.invalid/"}
     async with CannedServer.start() as server:
         rejection = make_response(f"bad keys {MARK}-file {MARK}-env", status="403 Forbidden")
         server.serve(f"{source['url']}?key={MARK}-env", rejection)
+        server.serve(pool["url"], make_response("no", status="403 Forbidden"))
         process = await asyncio.create_subprocess_exec(
             *(sys.executable, "-m", "gossip_price", "node"),
             env=make_environment()
@@ -48,7 +52,9 @@ async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_p
                 "GP_JOURNAL_FILE": str(node.journal),
                 "GP_CONNECTIONADDR": f"/ip4/127.0.0.1/tcp/{port}",
                 "GP_HTTPADDR": f"127.0.0.1:{port + 1}",
-                "GP_SOURCES": json.dumps([source]),
+                "GP_SOURCES": json.dumps([source, pool]),
+                "GP_PRICE_BOUNDS": '{"ETH-USD": {"sources": ["paid", "chain"]}}',
+                "GP_POOL_SEED": MARK * 4,
                 "GP_SOURCE_PROXY": server.url.replace("//", f"//me:{MARK}@"),
                 "GP_LOGLEVEL": "debug",
             },
@@ -74,4 +80,5 @@ async def test_keys_and_proxy_password_appear_in_no_log_response_or_metric(tmp_p
     assert f"x-key: {MARK}-file" in server.heads[0].lower()
     assert "proxy-authorization: basic" in server.heads[0].lower()
     assert 'source="paid"' in shown
+    assert 'source="chain"' in shown
     assert MARK not in shown

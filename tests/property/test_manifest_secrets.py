@@ -187,7 +187,7 @@ CLUSTER: Final = {
 #: Sections of a spec, each with the Secrets that it gives to the network.
 OWN_SECRETS: Final = (
     ({}, "eth-node-1 eth-node-255 eth-bootstrap-0 eth-bootstrap-8 eth-replicas"),
-    ({}, "eth-postgres eth-postgres-connection"),
+    ({}, "eth-postgres eth-postgres-connection eth-pool-seed"),
     ({"keys": {"existing": [{"node": 1, "secretName": "mine"}]}}, "mine"),
     ({"pushers": [make_pusher(walletSecret={"name": "wallet", "key": "key"})]}, "wallet"),
     ({"pushers": [make_signer_pusher(signer=KEYSTORE, secretName="keystore")]}, "keystore"),

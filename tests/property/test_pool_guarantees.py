@@ -17,6 +17,7 @@ import yaml
 from support.sources import rpc_provider
 from support.sources.pool_chain import (
     BLOCK_GAPS,
+    LATEST,
     LIQUIDITY,
     PRUNED,
     Chain,
@@ -193,7 +194,7 @@ def test_member_whose_endpoint_was_far_behind_rejoins_the_others_at_once(seed):
 
 
 @on_any_chain
-@pytest.mark.parametrize("pruned", [*PRUNED, "latest"])
+@pytest.mark.parametrize("pruned", [*PRUNED, "latest", "latest with the number"])
 def test_endpoint_without_past_state_gives_no_wrong_quote_and_names_the_remedies(
     seed, blocks, pruned
 ):
@@ -208,6 +209,35 @@ def test_endpoint_without_past_state_gives_no_wrong_quote_and_names_the_remedies
         else:
             assert "use another endpoint or a shorter window" in result.detail
     assert not member.rounds[0].prices[PAIR]
+
+
+@on_any_chain
+@pytest.mark.parametrize("pruned", LATEST)
+def test_dated_reserves_give_the_right_price_or_none_on_any_endpoint(seed, blocks, pruned):
+    rng, chain = make_chain(seed, blocks, 600)
+    # The first pool changes every second, the second every few minutes, and the third never.
+    gaps_s = 1, rng.randint(100, 400), math.inf
+    chain.state = lambda pool, block: (2 + chain.times_s[block] // gaps_s[pool] / 1e4, LIQUIDITY)
+    provider = PoolProvider(chain=chain, code=choose_code(rng), pruned=pruned, is_dated=True)
+    provider.kept = rng.choice([1, 3])
+    provider.has_current_time = rng.random() < 0.5
+    (member,) = run_members(provider, list(map(make_market, range(3))), 60, 600, seed=seed)
+    for round_s, seen in member.rounds.items():
+        for pool in range(3):
+            right = chain.compute_median(round_s, pool=pool)
+            assert seen.prices[f"P{pool}-USDC"] in (0, right), (round_s, pool)
+    assert "returned a later state" in member.rounds[0].results["chain", PAIR].detail
+
+
+@on_any_chain
+def test_past_state_with_the_current_time_prices_only_dated_reserves(seed, blocks):
+    rng, chain = make_chain(seed, blocks, 300)
+    for is_dated in (True, False):
+        provider = PoolProvider(chain=chain, code=choose_code(rng), has_current_time=True)
+        provider.is_dated = is_dated
+        (member,) = run_members(provider, [make_market()], 60, 300, seed=seed)
+        for round_s, seen in member.rounds.items():
+            assert seen.prices[PAIR] == (chain.compute_median(round_s) if is_dated else 0)
 
 
 @on_any_chain
@@ -247,6 +277,27 @@ def test_128_blocks_of_state_give_a_short_window_at_once_and_a_long_one_later(se
     assert member.rounds[840].prices["P1-USDC"] == chain.compute_median(840)
 
 
+@pytest.mark.parametrize(
+    ("blocks", "kept"),
+    [
+        ("2 s", 32),
+        ("12 s", 32),
+        ("random", 32),
+        ("on demand", 32),
+        ("250 ms", 128),
+        ("bursts", 128),
+    ],
+)
+def test_few_states_give_a_price_after_one_window(seed, blocks, kept):
+    rng, chain = make_chain(seed, blocks, 1_800)
+    provider = PoolProvider(chain=chain, kept=kept, code=choose_code(rng))
+    (member,) = run_members(provider, [make_market()], rng.choice([15, 60]), 1_800, seed=seed)
+    for round_s, seen in member.rounds.items():
+        # The window, one more period and the delay.
+        if round_s >= 603 + 67 + 15:
+            assert seen.prices[PAIR] == chain.compute_median(round_s), round_s
+
+
 @pytest.mark.parametrize("blocks", ["2 s", "12 s", "250 ms", "random"])
 def test_four_members_fit_in_five_requests_a_second(seed, blocks):
     rng, chain = make_chain(seed, blocks, 3_100)
@@ -275,12 +326,15 @@ def test_four_members_fit_in_five_requests_a_second(seed, blocks):
 
 
 @pytest.mark.parametrize("interval_s", [60, 600])
-def test_pools_share_five_paced_requests_per_period_and_two_per_round(seed, interval_s):
-    _, chain = make_chain(seed, "2 s", 1_900)
+@pytest.mark.parametrize(("blocks", "per_period"), [("2 s", 6), ("250 ms", 10)])
+def test_pools_share_few_paced_requests_per_period_and_two_per_round(
+    seed, interval_s, blocks, per_period
+):
+    _, chain = make_chain(seed, blocks, 1_900)
     markets = list(map(make_market, range([1, 32, 5][seed % 3])))
     (member,) = run_members(PoolProvider(chain=chain), markets, interval_s, 1_801, seed=seed)
     sent_s = [time_s for time_s in member.requests["chain"] if 600 <= time_s < 1_800]
     between_s = [time_s for time_s in sent_s if time_s % interval_s > 5]
     assert len(sent_s) - len(between_s) == 2 * 1_200 / interval_s
-    assert len(between_s) <= 5.2 * 1_200 / 67
+    assert len(between_s) <= per_period * 1_200 / 67
     assert min(later - earlier for earlier, later in pairwise(between_s)) >= 1

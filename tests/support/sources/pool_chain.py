@@ -11,6 +11,7 @@ from bisect import bisect_right
 from dataclasses import dataclass, field
 from fractions import Fraction
 from hashlib import sha256
+from itertools import accumulate, pairwise
 
 from gossip_price.crypto import keccak256
 from support.sources.preset_world import START_S, Member, World
@@ -27,6 +28,7 @@ BLOCK_GAPS = {
     "250 ms": lambda _rng: 0.25,
     "random": lambda rng: rng.expovariate(1 / 3),
     "on demand": lambda rng: rng.choice([0, 0, 0.3, 1, 1, 5, 20, 150]),
+    "bursts": lambda rng: rng.uniform(20, 100) if rng.random() < 0.005 else 0.25,
 }
 #: How endpoints without a block's state respond, unless they use one of `LATEST`.
 PRUNED = {
@@ -116,6 +118,16 @@ class Chain:
         """Return the price of a pool that always meets its floor."""
         blocks = self.list_samples(round_s, window_s, seed)
         return sorted(self.get_units(pool, block) for block in blocks)[4]
+
+
+def make_crash(rng, blocks, until_s, fall=0.03):
+    """Return a chain whose pool loses `fall` a minute from time 0 on, with equal volatility."""
+    chain = Chain(rng, blocks, until_s)
+    minutes = ((later - earlier) / 60 * (later > 0) for earlier, later in pairwise(chain.times_s))
+    steps = (rng.gauss(-fall * passed, fall * math.sqrt(passed)) for passed in minutes)
+    prices = [math.exp(total) for total in accumulate(steps, initial=0)]
+    chain.state = lambda _pool, block: (prices[block], LIQUIDITY)
+    return chain
 
 
 @dataclass

@@ -30,6 +30,7 @@ from gossip_price.localnet.processes import (
 )
 from gossip_price.localnet.supervisor import Exited, Line
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
+from gossip_price.localnet.variables import select_variables
 from gossip_price.markets.presets import PRESETS, make_coinbase_like
 from gossip_price.markets.price_bounds import parse_bounds
 from gossip_price.network.member_names import NAMES_FILE, decode_names
@@ -410,6 +411,28 @@ def test_generated_environments_are_valid_node_settings(tmp_path: Path) -> None:
         assert settings.bootstrap_addr == (full,)
         assert child.environment["PATH"] == "/bin"
         assert SECRET not in repr(child)
+
+
+def test_nodes_share_a_new_pool_seed_unless_the_user_has_one(tmp_path: Path) -> None:
+    network = load_or_create(parse("--data", str(tmp_path)))
+
+    def find_seed(**settings: str) -> bytes:
+        _, *nodes = make_node_children(
+            COMMAND,
+            {},
+            network,
+            LAYOUT,
+            network_path=tmp_path / "network.json",
+            database="postgresql://h/d",
+            prices={},
+            access="Private",
+            settings=select_variables(settings, json=False),
+        )
+        (seed,) = {load_settings(child.environment).pool_seed for child in nodes}
+        return seed.get_secret_value()
+
+    assert find_seed() != find_seed()
+    assert find_seed(GP_POOL_SEED="a" * 16) == b"a" * 16
 
 
 def test_feed_command_names_the_network_file() -> None:

@@ -98,6 +98,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
         "GP_DERIVED": '{"ETH-BTC": ["ETH-USD", "BTC-USD"], "USD-ETH": "ETH-USD"}',
         "GP_WEIGHTS": "Volume",
         "GP_STREAMS": "false",
+        "GP_POOL_SEED": f" {'ab' * 32}\r\n",
         "GP_SOURCE_PROXY": PROXY,
         "GP_SOURCE_CAFILE": certifi.where(),
         "GP_ACCESS": "Open",
@@ -133,6 +134,7 @@ def test_every_setting_is_read(environ: Environ, tmp_path: Path) -> None:
     assert settings.pyth_grid_s == 60
     assert settings.max_edit_bp == 700
     assert settings.weights is Weights.VOLUME
+    assert settings.pool_seed.get_secret_value() == b"ab" * 32
     assert settings.read_source_proxy() == PROXY
     assert settings.source_ca_file == Path(certifi.where())
     assert (settings.access, settings.log_format) == (Access.OPEN, LogFormat.JSON)
@@ -215,6 +217,10 @@ CASES: list[tuple[Environ, str]] = [
     ({"GP_DERIVED": "ETH-BTC"}, "GP_DERIVED: got 'ETH-BTC', expected JSON such as"),
     ({"GP_WEIGHTS": "volume"}, "GP_WEIGHTS: got 'volume', expected 'Equal' or 'Volume'"),
     ({"GP_SOURCE_PROXY": f"me:{SECRET}@h:1"}, "GP_SOURCE_PROXY: expected a URL of the form http"),
+    ({"GP_POOL_SEED": SECRET[:15]}, "GP_POOL_SEED: expected text of 16 to 256 ASCII"),
+    ({"GP_POOL_SEED": f"{SECRET} {'ab' * 16}"}, "GP_POOL_SEED: expected text"),
+    ({"GP_POOL_SEED": f"{SECRET}\udcff{'ab' * 16}"}, "GP_POOL_SEED: expected text"),
+    ({"GP_POOL_SEED": SECRET.ljust(257, "x")}, "GP_POOL_SEED: expected text"),
     ({"GP_SOURCE_PROXY_FILE": "/nowhere"}, "GP_SOURCE_PROXY_FILE: .*an existing, readable file"),
     ({"GP_SOURCE_CAFILE": __file__}, "GP_SOURCE_CAFILE: .*PEM certificates"),
     (
@@ -291,9 +297,22 @@ def test_invalid_database_url_file_is_rejected_at_startup(environ: Environ, tmp_
 
 
 def test_repr_contains_no_secrets(environ: Environ) -> None:
-    settings = load_settings(environ | {"GP_DATABASEURL": URL, "GP_SOURCE_PROXY": PROXY})
+    given = {"GP_DATABASEURL": URL, "GP_SOURCE_PROXY": PROXY, "GP_POOL_SEED": SECRET * 8}
+    settings = load_settings(environ | given)
     for text in (repr(settings), str(settings), str(settings.model_dump())):
         assert SECRET not in text
+
+
+def test_users_pool_seed_replaces_the_operators(environ: Environ, tmp_path: Path) -> None:
+    environ = environ | {"GOSSIP_PRICE_POOL_SEED": "a" * 16}
+    config = tmp_path / "config.yaml"
+    config.write_text(f"GP_POOL_SEED: {'b' * 16}")
+    found = (
+        load_settings(environ),
+        load_settings(environ, config),
+        load_settings(environ | {"GP_POOL_SEED": "c" * 16}, config),
+    )
+    assert [one.pool_seed.get_secret_value() for one in found] == [b"a" * 16, b"b" * 16, b"c" * 16]
 
 
 def test_repr_omits_source_urls(environ: Environ) -> None:

@@ -42,7 +42,7 @@ def test_no_key_database_address_or_retention_reaches_the_nodes():
 @pytest.mark.parametrize(
     "name", [*PASSED, "GP_SOURCE_PROXY", "GP_SOURCE_PROXY_FILE", "GP_LOGLEVEL"]
 )
-@pytest.mark.parametrize("value", [SECRET, f"http://[{SECRET}]/"])
+@pytest.mark.parametrize("value", [SECRET, f"http://[{SECRET}] /"])
 def test_invalid_value_is_rejected_without_being_shown(name, value):
     with pytest.raises(SettingsError, match=rf"^{name}(\[0\])?: expected \S[^\n]+$") as caught:
         select_variables({name: value}, json=True)

@@ -19,17 +19,39 @@ def assert_shown(output, number):
     assert set(shown) - {"…"} <= set(output.splitlines()), output
 
 
+def serve_sources(chain, directory):
+    def forward(content):
+        headers = {"Content-Type": "application/json"}
+        return chain.http.post(chain.url, content=content, headers=headers).json()
+
+    return serve_exchanges(directory, MARKET, {"rpc.example.com": forward})
+
+
+def test_guide_prices_a_vaults_share_in_dollars(anvil, tmp_path):
+    with start_anvil("--chain-id", "8453") as chain:
+        chain.compiled = anvil.compiled
+        asset = chain.deploy("Token", 6)
+        vault = chain.deploy("Vault", asset.address)
+        chain.send(asset.functions.mint(chain.account, 10**12))
+        chain.send(asset.functions.approve(vault.address, 10**12))
+        chain.send(vault.functions.deposit(10**12, chain.account))
+        chain.send(asset.functions.mint(vault.address, 25 * 10**10 + 1))
+        edits = {f"0x{'4' * 40}": vault.address}
+        manifest = read_block(GUIDE, "Price a vault's share", edits=edits, language="yaml")
+        with serve_sources(chain, tmp_path) as variables:
+            user = Organisation("acme", tmp_path, variables)
+            (user.directory / "vault.yaml").write_text(manifest)
+            output = user.run("gossip-price sources -f vault.yaml")
+    assert "VUSDC-USD  1.25  from 1 source" in output
+    assert "warning" not in output
+
+
 @pytest.mark.long
 def test_guide_prices_a_pool_in_dollars(anvil, tmp_path):
     with start_anvil(*list_anvil_options()) as chain:
         chain.compiled = anvil.compiled
         pool = create_pool(chain)
-
-        def forward(content):
-            headers = {"Content-Type": "application/json"}
-            return chain.http.post(chain.url, content=content, headers=headers).json()
-
-        with serve_exchanges(tmp_path, MARKET, {"rpc.example.com": forward}) as variables:
+        with serve_sources(chain, tmp_path) as variables:
             user = Organisation("acme", tmp_path, variables)
             path = user.directory / "acme.yaml"
             path.write_text(manifest := read_manifest(pool))

@@ -80,7 +80,6 @@ def test_feed_ignores_a_brief_swap_and_follows_a_lasting_move(tmp_path):
         first = server.read_feed()
         assert first[1] == pytest.approx(PRICE * 10**8, abs=1)
 
-        start_s, sent = time.time(), count_requests(server)
         pool.spike_to(100 * PRICE)
         passed_s = time.time() + 700
 
@@ -94,6 +93,8 @@ def test_feed_ignores_a_brief_swap_and_follows_a_lasting_move(tmp_path):
         assert list(prices.values()) == pytest.approx([PRICE] * len(prices))
         assert server.read_feed() == first
 
+        # The metric lags by a window, which has passed by now.
+        start_s, sent = time.time(), count_requests(server)
         pool.move_to(1.05 * PRICE)
         moved_s = chain.get_time_s()
         eventually("the feed moves", lambda: server.read_feed() != first, 600, 5)

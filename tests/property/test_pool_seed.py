@@ -6,9 +6,11 @@ clock. POOL_SEEDS=N runs more seeds.
 
 from __future__ import annotations
 
+import asyncio
 import math
 import os
 import random
+from bisect import bisect
 from itertools import accumulate
 
 import pytest
@@ -23,7 +25,7 @@ from support.sources.pool_chain import (
     make_market,
     make_source,
 )
-from support.sources.preset_world import START_S, Member, World
+from support.sources.preset_world import START_S, Member, World, now_s
 from support.sources.price_observer import ONE
 
 PAIR = "P0-USDC"
@@ -114,3 +116,24 @@ def test_trader_who_knows_the_seed_wins_with_five_blocks(seed):
     members = make_member(known), make_member(other)
     run(chain, members, 60, 1, seed)
     assert [one.rounds[0].prices[PAIR] for one in members] == [64 * ONE, ONE]
+
+
+def test_request_counter_shows_a_sample_only_once_it_has_left_the_window(seed):
+    rng = random.Random(seed)  # noqa: S311  # seeded
+    member = make_member(rng.randbytes(32), window=180)
+    world = World(None, 300, seed=seed)
+    world.providers["chain"] = PoolProvider(chain=Chain(rng, "2 s", 601))
+    counts, watchers = {}, []
+
+    async def watch(node):
+        for time_s in range(310, 600):
+            await asyncio.sleep(time_s - now_s())
+            counts[time_s] = sum(node.get_counters().requests.values())
+
+    world.inspect = lambda node: watchers or watchers.append(asyncio.create_task(watch(node)))
+    world.run([member], [PAIR], 601)
+    assert counts[599] > counts[310]
+    paced_s = [at for at in member.requests["chain"] if at % 300 > 5]
+    in_rounds = sum(at % 300 <= 5 and at < 600 for at in member.requests["chain"])
+    for time_s, count in counts.items():
+        assert bisect(paced_s, time_s - 181) <= count - in_rounds <= bisect(paced_s, time_s - 180)

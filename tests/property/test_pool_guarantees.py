@@ -217,7 +217,8 @@ def test_dated_reserves_give_the_right_price_or_none_on_any_endpoint(seed, block
     rng, chain = make_chain(seed, blocks, 600)
     # The first pool changes every second, the second every few minutes, and the third never.
     gaps_s = 1, rng.randint(100, 400), math.inf
-    chain.state = lambda pool, block: (2 + chain.times_s[block] // gaps_s[pool] / 1e4, LIQUIDITY)
+    ages_s = [time_s - chain.times_s[0] for time_s in chain.times_s]
+    chain.state = lambda pool, block: (2 + ages_s[block] // gaps_s[pool] / 1e4, LIQUIDITY)
     provider = PoolProvider(chain=chain, code=choose_code(rng), pruned=pruned, is_dated=True)
     provider.kept = rng.choice([1, 3])
     provider.has_current_time = rng.random() < 0.5
@@ -227,6 +228,8 @@ def test_dated_reserves_give_the_right_price_or_none_on_any_endpoint(seed, block
             right = chain.compute_median(round_s, pool=pool)
             assert seen.prices[f"P{pool}-USDC"] in (0, right), (round_s, pool)
     assert "returned a later state" in member.rounds[0].results["chain", PAIR].detail
+    # Reserves that have not changed are right, but only the time or the number admits them.
+    assert bool(member.rounds[0].prices["P2-USDC"]) == (pruned != "latest")
 
 
 @on_any_chain

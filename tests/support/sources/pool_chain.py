@@ -89,9 +89,8 @@ class Chain:
         return round(liquidity / math.sqrt(price)), round(liquidity * math.sqrt(price))
 
     def find_update_s(self, pool, block):
-        """Return when a pool's state last changed, looking back at most 1,000 blocks."""
-        oldest = max(0, block - 1_000)
-        while block > oldest and self.state(pool, block - 1) == self.state(pool, block):
+        """Return when a pool's state last changed."""
+        while block > 0 and self.state(pool, block - 1) == self.state(pool, block):
             block -= 1
         return self.times_s[block]
 

@@ -3,15 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import math
 import random
+import runpy
 from contextlib import aclosing
+from functools import partial
 
 import httpx
 import pytest
 
 from gossip_price.adapters.rpc_errors import READ_ATTEMPTS
 from gossip_price.adapters.sources import multicall, observer
+from gossip_price.config import price_source
+from gossip_price.config.settings import load_source_settings
 from gossip_price.markets.source_mapping import format_source, parse_source
 from support.sources import rpc_provider
 from support.sources.pool_chain import (
@@ -78,6 +83,16 @@ def test_reserves_of_another_shape_are_not_taken_for_missing_state(chain, code):
     detail = observe(PoolProvider(chain=chain, code=code))[0].detail
     assert detail.startswith("getReserves() at")
     assert "window" not in detail
+
+
+def test_pair_without_k_last_is_not_taken_for_uniswap_v2(chain):
+    def revert_k_last(method, params, _time_s):
+        if method == "eth_call" and params[0]["data"] == "0x7464fc3d":
+            raise CallError("execution reverted")
+
+    result = observe(PoolProvider(chain=chain, code=b"", intercept=revert_k_last))[0]
+    assert "lacks kLast()" in result.detail
+    assert "may be unsupported" in result.detail
 
 
 def test_failed_probe_is_not_taken_for_a_missing_function(chain):
@@ -333,9 +348,8 @@ def test_wrong_token_is_named(chain):
     assert result.reason == "wrong_pair"
 
 
-@pytest.mark.parametrize("options", [{"kept": 128}, {"per_second": 5}, {"per_second": 2}])
-def test_command_reads_all_samples_and_leaves_no_task(chain, options, monkeypatch):
-    provider = PoolProvider(chain=chain, **options)
+def probe(provider, make_node, monkeypatch):
+    """Return the price that a command gets, and check that it leaves no task."""
 
     async def respond(request):
         await asyncio.sleep(0.2)
@@ -344,8 +358,7 @@ def test_command_reads_all_samples_and_leaves_no_task(chain, options, monkeypatc
         return httpx.Response(status, stream=httpx.ByteStream(body.encode()))
 
     async def main(_loop):
-        source = parse_source(make_source([make_market(window="3m")]))
-        async with aclosing(make_observer(source, clock=Member([]), sleep=asyncio.sleep)) as node:
+        async with aclosing(make_node()) as node:
             (seen,) = await node.probe([PAIR], 3)
             assert len(asyncio.all_tasks()) == 1
         return seen
@@ -353,5 +366,27 @@ def test_command_reads_all_samples_and_leaves_no_task(chain, options, monkeypatc
     transport = httpx.MockTransport(respond)
     monkeypatch.setattr(observer, "make_client", lambda *_: httpx.AsyncClient(transport=transport))
     monkeypatch.setattr(multicall, "CODE_HASHES", [rpc_provider.CODE_HASH])
-    seen = simulate(main)
+    return simulate(main)
+
+
+@pytest.mark.parametrize("options", [{"kept": 128}, {"per_second": 5}, {"per_second": 2}])
+def test_command_reads_all_samples_and_leaves_no_task(chain, options, monkeypatch):
+    source = parse_source(make_source([make_market(window="3m")]))
+    make_node = partial(make_observer, source, clock=Member([]), sleep=asyncio.sleep)
+    seen = probe(PoolProvider(chain=chain, **options), make_node, monkeypatch)
     assert seen.price == chain.compute_median(0, 180), seen
+
+
+@pytest.mark.parametrize("seed", ["a" * 16, "b" * 64, "c" * 256])
+def test_setting_selects_the_samples(chain, seed, monkeypatch):
+    variables = {"GP_SOURCES": json.dumps([make_source([make_market()])]), "GP_POOL_SEED": seed}
+    make_node = partial(price_source.make_price_source, load_source_settings(variables), [PAIR])
+    monkeypatch.setattr(price_source, "SystemClock", lambda: Member([]))
+    seen = probe(PoolProvider(chain=chain), make_node, monkeypatch)
+    assert seen.price == chain.compute_median(0, seed=seed.encode()), seen
+
+
+def test_each_process_draws_another_seed():
+    first, second = (runpy.run_path(observer.__file__)["_OWN_POOL_SEED"] for _ in range(2))
+    assert len(first) >= 32
+    assert first != second

@@ -15,7 +15,7 @@ _QUANTITY: Final = re.compile(r"0x[0-9a-fA-F]{1,16}")
 
 
 class Header(NamedTuple):
-    """A block's number and Unix time, and its hash as the endpoint wrote it."""
+    """A block's number and Unix time, and its hash, by which a replaced block compares unequal."""
 
     number: int
     time_s: int

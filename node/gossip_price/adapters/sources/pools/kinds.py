@@ -49,7 +49,7 @@ _WITH_RESERVES: Final = (Kind.SOLIDLY_VOLATILE, Kind.SOLIDLY_STABLE, Kind.UNISWA
 _POOLS_SLOT: Final = 6
 _LIQUIDITY_OFFSET: Final = 3
 _NATIVE_DECIMALS: Final = 18
-_UNSUPPORTED: Final = "the exchange may be unsupported (see docs/run/sources.md)"
+_UNSUPPORTED: Final = "the exchange may be unsupported (see docs/guides/own-token.md)"
 
 
 class Layout(NamedTuple):

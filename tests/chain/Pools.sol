@@ -53,6 +53,14 @@ contract BareReserves {
     }
 }
 
+/// The getters of a weighted fork of Uniswap v2. Its invariant is not x y, so it has no `kLast()`.
+contract WeightedPair is BareReserves {
+    uint256 public price0CumulativeLast;
+    uint256 public price1CumulativeLast;
+
+    constructor(Token token0_, Token token1_) BareReserves(token0_, token1_) {}
+}
+
 /// A pool without fees on one of Solidly's curves: x^3 y + x y^3 = k if stable, or else x y = k.
 contract SolidlyPair is BareReserves {
     bool public immutable stable;

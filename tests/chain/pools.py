@@ -182,6 +182,13 @@ class UnknownCurve(UniswapV2):
         return self._anvil.deploy("BareReserves", *self._tokens).address
 
 
+class WeightedFork(UniswapV2):
+    """Has Uniswap v2's `price0CumulativeLast()` but no `kLast()`, and cannot swap."""
+
+    def _create(self):
+        return self._anvil.deploy("WeightedPair", *self._tokens).address
+
+
 class UniswapV3(Pool):
     TRADER = "Trader"
 
@@ -277,3 +284,18 @@ class UniswapV4Native(UniswapV4):
     def _deploy_tokens(self, symbols):
         assert self._decimals[0] == 18
         return [NATIVE, self._anvil.deploy("PoolToken", self._decimals[1], symbols[1]).address]
+
+
+#: The fixtures, and the kind that `sources` shows for each.
+KINDS = {
+    UniswapV2: "Uniswap v2",
+    UniswapV3: "Uniswap v3",
+    UniswapV4: "Uniswap v4",
+    UniswapV4Hooked: "Uniswap v4",
+    UniswapV4Native: "Uniswap v4",
+    PancakeV3: "Uniswap v3",
+    Algebra: "Algebra",
+    AlgebraIntegral: "Algebra",
+    SolidlyVolatile: "Solidly volatile",
+    SolidlyStable: "Solidly stable",
+}

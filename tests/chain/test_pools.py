@@ -2,86 +2,31 @@
 
 from __future__ import annotations
 
-import json
-import re
-import time
 from contextlib import contextmanager
 
 import pytest
 import yaml
 
 from chain import pools
-from chain.pools import LIQUIDITY, NATIVE, SolidlyStable, UniswapV2, UniswapV3, UniswapV4
-from chain.programs import start_anvil
+from chain.pool_chain import (
+    BLOCK_S,
+    HISTORY_S,
+    observe,
+    observe_markets,
+    place_multicall,
+    start_chain,
+    wait,
+)
+from chain.pools import KINDS, LIQUIDITY, NATIVE, SolidlyStable, UniswapV2, UniswapV3, UniswapV4
 from gossip_price.adapters.sources.rpc_endpoint import RpcEndpoint
-from gossip_price.markets.source_mapping import parse_source
 from support.evm.evm_rpc import RpcError
-from support.localnet.live_network import run_command
-from support.sources.canned_server import ManualClock
-from support.sources.price_observer import ONE, observe_all
-from support.sources.rpc_provider import MULTICALL
+from support.sources.price_observer import ONE
 
-BLOCK_S = 2
 WINDOW_S = 600
-#: How far back a sample of the default window can lie: the window, one more period and 20 s.
-HISTORY_S = 690
 #: The fixtures round reserves to whole units of their tokens.
 ROUNDING = 1e-8
-#: The fixtures, and the kind that `sources` shows for each.
-KINDS = {
-    UniswapV2: "Uniswap v2",
-    UniswapV3: "Uniswap v3",
-    UniswapV4: "Uniswap v4",
-    pools.UniswapV4Hooked: "Uniswap v4",
-    pools.UniswapV4Native: "Uniswap v4",
-    pools.PancakeV3: "Uniswap v3",
-    pools.Algebra: "Algebra",
-    pools.AlgebraIntegral: "Algebra",
-    pools.SolidlyVolatile: "Solidly volatile",
-    SolidlyStable: "Solidly stable",
-}
-
-
-@contextmanager
-def start_chain(anvil, *, start_s=1_700_000_000, states=2_000):
-    """Start a chain on which only `wait` passes time, and which keeps its states off the disk."""
-    with start_anvil("--timestamp", str(start_s), "--prune-history", str(states)) as chain:
-        chain.compiled = anvil.compiled
-        chain.request("anvil_setBlockTimestampInterval", 0)
-        yield chain
-
-
-def wait(chain, seconds):
-    end_s = chain.get_time_s() + seconds
-    chain.request("anvil_setBlockTimestampInterval", BLOCK_S)
-    chain.request("anvil_mine", seconds // BLOCK_S)
-    chain.request("anvil_setBlockTimestampInterval", 0)
-    assert chain.get_time_s() == end_s
-
-
-def place_multicall(chain):
-    code = chain.request("eth_getCode", chain.deploy("Multicall3").address, "latest")
-    chain.request("anvil_setCode", MULTICALL, code)
-
-
-def make_source(chain, markets, **settings):
-    return {
-        "name": "chain",
-        "url": chain.url,
-        "chain": {"id": 31_337, "markets": markets} | settings,
-    }
-
-
-async def observe_markets(chain, markets):
-    source = parse_source(make_source(chain, markets))
-    clock = ManualClock(chain.get_time_s() * 1_000)
-    pairs = [market["pair"] for market in markets]
-    seen, _, _ = await observe_all(source, pairs=pairs, clock=clock, deadline_s=60, timeout_s=60)
-    return seen
-
-
-async def observe(chain, market):
-    return (await observe_markets(chain, [market]))[market["pair"]]
+#: The kinds whose reserves have their own time.
+DATED = (UniswapV2, pools.SolidlyVolatile, SolidlyStable)
 
 
 def near(price):
@@ -125,15 +70,26 @@ class Exchange:
         for pool, price in self._start_prices.items():
             pool.move_to(price * factor)
 
-    async def assert_prices(self, factor):
-        """Assert that one source quotes this multiple of each pool's start price."""
-        seen = await observe_markets(self.chain, [pool.to_market() for pool in self._start_prices])
+    async def assert_prices(self, factor, kinds=KINDS):
+        """Assert that one source quotes this multiple of the start price for these kinds."""
+        seen = await self._observe(kinds)
         wrong = {
-            (kind.__name__, is_base_first): seen[pool.pair]
-            for (kind, is_base_first), pool in self.pools.items()
-            if seen[pool.pair].price != near(self._start_prices[pool] * factor)
+            (type(pool).__name__, pool.pair): result
+            for pool, result in seen.items()
+            if result.price != near(self._start_prices[pool] * factor)
         }
         assert not wrong
+
+    async def assert_later_state(self, kinds=KINDS):
+        """Assert that one source refuses these kinds' states as later than their blocks."""
+        for result in (await self._observe(kinds)).values():
+            assert result.price == 0, result
+            assert "returned a later state" in result.detail
+
+    async def _observe(self, kinds):
+        chosen = [pool for pool in self.pools.values() if type(pool) in kinds]
+        seen = await observe_markets(self.chain, [pool.to_market() for pool in chosen])
+        return {pool: seen[pool.pair] for pool in chosen}
 
 
 @pytest.fixture(scope="module", params=[True, False], ids=["multicall", "single_calls"])
@@ -213,28 +169,75 @@ async def test_wrong_settings_give_no_price_and_spare_the_other_pools(exchange):
         assert explanation in seen.detail
 
 
-async def test_endpoint_that_answers_with_its_latest_state_gives_no_price(exchange, monkeypatch):
+async def test_unknown_pool_may_be_of_an_unsupported_exchange(exchange):
+    bare = pools.UnknownCurve(exchange.chain, symbols=("BARE", "USDC"))
+    weighted = pools.WeightedFork(exchange.chain, symbols=("WEIGHTED", "USDC"))
+    v4 = exchange.pools[UniswapV4, True]
+    wait(exchange.chain, HISTORY_S)
+    markets = [bare.to_market(), weighted.to_market(), v4.to_market(quote=bare.quote)]
+    causes = ["lacks the functions of", "lacks kLast()", "the PoolManager has no pool"]
+    seen = await observe_markets(exchange.chain, markets)
+    for result, cause in zip(seen.values(), causes, strict=True):
+        assert result.price == 0, result
+        assert cause in result.detail
+        assert "may be unsupported" in result.detail
+
+
+async def test_v2_pair_whose_k_last_is_zero_is_priced(exchange):
+    pool = exchange.pools[UniswapV2, True]
+    assert exchange.chain.attach("UniswapV2Pair", pool.address).functions.kLast().call() == 0
+    assert (await observe(exchange.chain, pool.to_market())).price == near(pool.price)
+
+
+def distort_calls(monkeypatch, chain, *, from_latest):
+    """Make a call at a block take some of its "state", "number" and "time" from the latest one."""
     request = RpcEndpoint.request
 
-    async def ignore_block(endpoint, method, *parameters, **options):
+    def read_header(block, part):
+        tag = "latest" if part in from_latest else block
+        return chain.request("eth_getBlockByNumber", tag, False)
+
+    async def distort(endpoint, method, *parameters, **options):
         if method == "eth_call":
-            parameters = parameters[0], "latest"
+            call, block = parameters
+            state = "latest" if "state" in from_latest else block
+            context = {
+                "number": read_header(block, "number")["number"],
+                "time": read_header(block, "time")["timestamp"],
+            }
+            parameters = call, state, {}, context
         return await request(endpoint, method, *parameters, **options)
 
-    monkeypatch.setattr(RpcEndpoint, "request", ignore_block)
-    pool = exchange.pools[UniswapV2, True]
-    pool.move_to(100 * pool.price)
-    seen = await observe(exchange.chain, pool.to_market())
-    assert seen.price == 0
-    assert "returned a later state" in seen.detail
+    monkeypatch.setattr(RpcEndpoint, "request", distort)
 
 
-async def test_reserves_alone_give_no_price(exchange):
-    pool = pools.UnknownCurve(exchange.chain)
-    wait(exchange.chain, HISTORY_S)
-    seen = await observe(exchange.chain, pool.to_market())
-    assert seen.price == 0
-    assert "lacks the functions of" in seen.detail
+async def test_endpoint_that_answers_with_its_latest_state_gives_no_price(exchange, monkeypatch):
+    distort_calls(monkeypatch, exchange.chain, from_latest={"state", "number", "time"})
+    exchange.move_all(100)
+    await exchange.assert_later_state()
+
+
+async def test_past_state_with_the_current_time_prices_only_dated_reserves(exchange, monkeypatch):
+    """Cronos's nodes answer like this."""
+    distort_calls(monkeypatch, exchange.chain, from_latest={"time"})
+    exchange.move_all(100)
+    await exchange.assert_prices(1, DATED)
+    await exchange.assert_later_state(KINDS.keys() - DATED)
+
+
+async def test_latest_state_with_the_samples_number_hides_no_swap(exchange, monkeypatch):
+    """Sei's nodes used to answer like this."""
+    distort_calls(monkeypatch, exchange.chain, from_latest={"state", "time"})
+    await exchange.assert_prices(1, DATED)  # the latest reserves are still those of the samples
+    exchange.move_all(100)
+    await exchange.assert_later_state()
+
+
+async def test_latest_reserves_with_the_samples_time_hide_no_swap(exchange, monkeypatch):
+    distort_calls(monkeypatch, exchange.chain, from_latest={"state"})
+    await exchange.assert_prices(1)
+    exchange.move_all(100)
+    await exchange.assert_later_state(DATED)
 
 
 async def test_pool_has_no_price_until_it_is_older_than_the_window(exchange):
@@ -282,87 +285,3 @@ async def test_endpoint_with_128_states_serves_only_a_short_window(anvil, has_mu
     assert long.price == 0
     assert "lacks the state" in long.detail
     assert "shorter window" in long.detail
-
-
-def run_sources(chain, deployed, tmp_path, *options):
-    """Return what `gossip-price sources` prints for these pools."""
-    markets = [pool.to_market() for pool in deployed]
-    source = make_source(chain, markets, maxBlockAge="10m")
-    spec = {
-        "pairs": [pool.pair for pool in deployed],
-        "price": {"interval": "10m", "minSources": 1, "sources": [source]},
-    }
-    manifest = {"apiVersion": "gossip-price.io/v1alpha1", "kind": "PriceNetwork"}
-    manifest |= {"metadata": {"name": "oracle"}, "spec": spec}
-    path = tmp_path / "oracle.yaml"
-    path.write_text(yaml.safe_dump(manifest))
-    result = run_command("sources", "-f", str(path), *options)
-    assert result.returncode == 0, result.stdout + result.stderr
-    return result.stdout
-
-
-def split_pairs(output):
-    """Return each pair's part of the output of `sources`."""
-    return {part.split()[0]: part for part in output.split("\n\n")}
-
-
-@pytest.fixture
-def recent_chain(anvil):
-    """A chain that reaches the present after `HISTORY_S`, because commands use the real clock."""
-    with start_chain(anvil, start_s=int(time.time()) - HISTORY_S) as chain:
-        place_multicall(chain)
-        yield chain
-
-
-def test_sources_shows_the_kind_tokens_liquidity_and_range(recent_chain, tmp_path):
-    deployed = [
-        kind(recent_chain, symbols=(f"T{number}", "USDC")) for number, kind in enumerate(KINDS)
-    ]
-    wait(recent_chain, 220)
-    for pool in deployed:
-        pool.move_to(2_100)
-    wait(recent_chain, 140)  # includes at least one whole period
-    for pool in deployed:
-        pool.move_to(2_000)
-    wait(recent_chain, HISTORY_S - 360)
-    parts = split_pairs(run_sources(recent_chain, deployed, tmp_path))
-    for pool in deployed:
-        shown = parts[pool.pair]
-        base = "the native coin" if pool.base == NATIVE else repr(pool.pair.split("-")[0])
-        assert shown.startswith(f"{pool.pair}  2000  from 1 source")
-        assert f"of the kind {KINDS[type(pool)]}\n" in shown
-        assert f"base {base}, quote 'USDC'\n" in shown
-        assert "2000 to 2100, 9 of 9 count" in shown
-        liquidity = re.search(r"liquidity +(\d+), ", shown)
-        assert int(liquidity[1]) == pytest.approx(LIQUIDITY, rel=1e-3)
-        # The liquidity times the square root of either price, in whole tokens.
-        assert re.search("with (44,700,000|45,800,000) quote tokens", shown)
-
-
-def test_sources_prints_any_symbol_harmlessly(recent_chain, tmp_path):
-    symbols = {
-        "ESCAPES": "\x1b[2J\x1b]0;title\x07\x9b1m\r\u202e",
-        "NEWLINE": "A\n\nFAKE-USDC  1\u2028",
-        "LONG": "A" * 10_000,
-        "BYTES32": b"MKR".ljust(32, b"\0"),
-        "NOTUTF8": b"\xff" * 32,
-        "EMPTY": "",
-        "REVERTS": b"",
-    }
-    deployed = {name: UniswapV2(recent_chain, symbols=(name, "USDC")) for name in symbols}
-    for name, pool in deployed.items():
-        pool.set_symbol(pool.base, symbols[name])
-    wait(recent_chain, HISTORY_S)
-    output = run_sources(recent_chain, deployed.values(), tmp_path)
-    parts = split_pairs(output)
-    assert parts.keys() == {pool.pair for pool in deployed.values()}
-    for pair, shown in parts.items():
-        assert shown.startswith(f"{pair}  2000  from 1 source")
-        assert re.search(r"^    tokens +base .{1,150}, quote 'USDC'$", shown, re.MULTILINE)
-    assert output.replace("\n", "").isprintable()
-    assert "base 'MKR'," in parts["BYTES32-USDC"]
-    assert f"base {deployed['REVERTS'].base} (no symbol)," in parts["REVERTS-USDC"]
-
-    output = run_sources(recent_chain, deployed.values(), tmp_path, "--json")
-    assert output.replace("\n", "").isprintable()
-    assert len(json.loads(output)["pools"]) == len(symbols)

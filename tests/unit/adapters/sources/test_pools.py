@@ -244,6 +244,33 @@ def test_latest_state_is_refused_while_it_is_still_from_the_samples_period(chain
     assert all("returned a later state" in result.detail for result in results.values())
 
 
+@pytest.mark.parametrize("age", range(9))
+def test_state_of_the_next_block_is_refused(chain, age):
+    late = chain.list_samples(0)[age]
+
+    def use_next_block(method, params, _time_s):
+        if method == "eth_call" and params[1] == hex(late):
+            params[1] = hex(late + 1)
+
+    result = observe(PoolProvider(chain=chain, intercept=use_next_block))[0]
+    assert f"returned a later state for block {late};" in result.detail
+
+
+def test_reserves_that_are_dated_one_second_late_are_refused(chain):
+    late = chain.list_samples(0)[4]
+    chain.find_update_s = lambda _pool, block: chain.times_s[block] + (block == late)
+    result = observe(PoolProvider(chain=chain, is_dated=True))[0]
+    assert f"returned a later state for block {late};" in result.detail
+
+
+def test_lagging_endpoint_leaves_no_sample_to_the_round(chain):
+    provider = PoolProvider(chain=chain, lag_s=10)
+    assert round(observe(provider, 601, interval_s=600)[600].price * ONE) == chain.compute_median(
+        600
+    )
+    assert len([at for at, _ in provider.log if 600 <= at < 605]) == 2
+
+
 def test_chain_that_starts_again_from_its_first_block_is_followed(chain):
     provider = PoolProvider(chain=chain)
     second = Chain(random.Random(1), "2 s", 1_200, from_s=-700)  # noqa: S311  # seeded

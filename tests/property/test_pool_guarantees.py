@@ -184,6 +184,25 @@ def test_members_have_one_price_despite_lag_skew_restarts_and_faults(seed, block
         assert len(priced) >= len(member.rounds) * (0.5 if name == "d" else 0.85)
 
 
+@pytest.mark.parametrize("depth", [1, 2])
+def test_reorganisations_cost_no_round(seed, depth):
+    rng, chain = make_chain(seed, "12 s", 3_600)
+    slots_s = chain.times_s
+    # As on Ethereum, later slots reuse the numbers of the orphaned blocks.
+    firsts = [first for first in range(0, len(slots_s) - 4, 4) if rng.random() < 0.7]
+    orphans = {
+        first + offset: slots_s[first + depth] for first in firsts for offset in range(depth)
+    }
+
+    def reorganise(_method, _params, time_s):
+        kept = (slot for slot in range(len(slots_s)) if time_s < orphans.get(slot, math.inf))
+        chain.times_s = [slots_s[slot] for slot in kept]
+
+    provider = PoolProvider(chain=chain, code=choose_code(rng), intercept=reorganise)
+    (member,) = run_members(provider, [make_market(window="3m")], 60, 3_600, seed=seed)
+    assert [at for at, seen in member.rounds.items() if not seen.prices[PAIR]] == []
+
+
 def test_member_whose_endpoint_was_far_behind_rejoins_the_others_at_once(seed):
     _, chain = make_chain(seed, "2 s", 600)
     provider = PoolProvider(chain=chain)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from math import ceil
 from typing import Final
 
@@ -61,6 +61,11 @@ class BlockTimes:
                 number = below.number + max(1, offset)
                 self._headers[number] = await read(number)
         return found
+
+    async def refresh(self, numbers: Iterable[int], read: ReadHeader) -> None:
+        """Read headers again, in case their blocks have been replaced. Raises `SourceError`."""
+        for number in numbers:
+            self._headers[number] = await read(number)
 
     async def enclose(self, time_s: int, head: Header, read: ReadHeader) -> tuple[Header, Header]:
         """Return the closest known blocks around a time before `head`, reading back if needed."""

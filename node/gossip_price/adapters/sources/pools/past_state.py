@@ -35,6 +35,10 @@ _REMEDIES: Final = "use another endpoint or a shorter window"
 Failures = dict[Pool, SourceError]
 
 
+class LaterStateError(SourceError):
+    """A call has seen a later time than that of its block's header."""
+
+
 class Block(NamedTuple):
     """A block's number and Unix time."""
 
@@ -104,7 +108,7 @@ def _check_time(seen: Block, updated_s: int, block: Block) -> None:
     is_call_past = seen.time_s <= block.time_s or (has_own_time and seen.number == block.number)
     if not is_call_past or updated_s > block.time_s:
         detail = f"the endpoint returned a later state for block {block.number}; {_REMEDIES}"
-        raise SourceError(Reason.RPC, detail)
+        raise LaterStateError(Reason.RPC, detail)
 
 
 def _check_outputs(calls: Sequence[Call], outputs: Outputs, block: Block, head: Header) -> None:

@@ -4,12 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from gossip_price.adapters.sources.chain_head import Header
 from gossip_price.adapters.sources.pools.block_times import BlockTimes
 from gossip_price.adapters.sources.pools.kinds import Layout
-from gossip_price.adapters.sources.pools.past_state import Block, Failures, read_states
+from gossip_price.adapters.sources.pools.past_state import (
+    Block,
+    Failures,
+    LaterStateError,
+    read_states,
+)
 from gossip_price.adapters.sources.pools.reader import Reader
 from gossip_price.markets.chain_markets import Pool
 from gossip_price.pricing.pool_median import Instant, PoolState, choose_block
@@ -91,6 +97,10 @@ class Window:
             return {}
         read, failures = await read_states(missing, sample.block, head, rpc)
         states.update(read)
+        if any(isinstance(error, LaterStateError) for error in failures.values()):
+            # After a reorganisation it is the header that is wrong, and every attempt would fail.
+            with suppress(SourceError):
+                await self._times.refresh({first.number, last.number}, rpc.read_header)
         return failures
 
 

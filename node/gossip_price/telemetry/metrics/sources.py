@@ -18,7 +18,8 @@ from gossip_price.telemetry.metrics.pairs import PAIRS_SHOWN_MAX
 _REQUESTS = Family(
     "counter",
     "gossip_price_source_requests_total",
-    "Requests to each price source, by outcome (`ok` or the kind of failure).",
+    "Requests to each price source, by outcome (`ok` or the kind of failure). Those for a pool's"
+    " samples are counted one `window` late.",
     ("source", "outcome"),
 )
 _ANSWERS = Family(

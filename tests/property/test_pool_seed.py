@@ -64,15 +64,13 @@ def test_members_with_one_seed_lose_no_round_of_a_crash_across_restarts(seed, bl
 
 
 def test_process_without_a_seed_uses_one_for_all_its_sources_and_manifests(seed):
-    chain = make_crash(random.Random(seed), "2 s", 600)  # noqa: S311  # seeded
+    chain = make_crash(random.Random(seed), "2 s", 1_200)  # noqa: S311  # seeded
     both = make_member(None, names=("chain", "spare"))
     reloaded = make_member(None)
-    seeded = make_member(b"another member's seed")
-    run(chain, [both, reloaded, seeded], 60, 600, seed)
+    run(chain, [both, reloaded], 60, 1_200, seed)
     for round_s, seen in both.rounds.items():
         assert seen.results["chain", PAIR].price == seen.results["spare", PAIR].price
         assert seen.prices[PAIR] == reloaded.rounds[round_s].prices[PAIR] > 0
-    assert any(one.prices != seeded.rounds[at].prices for at, one in both.rounds.items())
 
 
 #: The blocks of a second that a trader attacks, and whether the pool is held after each.

@@ -42,11 +42,14 @@ def make_observer(*sources: Source, min_sources: int = 1, **options: Any) -> Htt
         "max_age_s": 60,
         "timeout_s": 5,
         "clock": (clock := options.get("clock") or ManualClock(NOW_S * 1_000 + 999)),
-        "pool_seed": POOL_SEED,
         "jitter": lambda: 0.5,
         "sleep": Pauses(clock),
     }
-    with patch.object(observer_module, "make_tls", _make_tls):
+    # This also runs with the last release's code, which has no argument for a seed.
+    with (
+        patch.object(observer_module, "make_tls", _make_tls),
+        patch.object(observer_module, "_OWN_POOL_SEED", POOL_SEED, create=True),
+    ):
         return HttpPriceSource(sources, min_sources=min_sources, **given | options)
 
 

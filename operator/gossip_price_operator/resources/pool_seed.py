@@ -1,7 +1,7 @@
 """The Secret with the seed that selects the samples of pools, and how the nodes get it.
 
-Whoever knows the seed can set a pool's price with five brief swaps. It is therefore no value that
-already exists, such as the PriceNetwork's UID, which is in every Event and owner reference.
+Whoever knows the seed can set a pool's price with five brief swaps. The PriceNetwork's UID would
+not do as a seed, because every Event and owner reference shows it.
 """
 
 from __future__ import annotations

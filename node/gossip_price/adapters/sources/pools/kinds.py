@@ -127,7 +127,7 @@ def _list_marks(pool: Pool) -> list[Call]:
 
 
 def _make_k_call(pool: Pool) -> Call:
-    """Weighted forks of Uniswap v2 have its other functions, but no product of the reserves."""
+    """Return the call of the one Uniswap v2 function that its weighted forks lack."""
     return Call(pool.address, "kLast()")
 
 

@@ -98,8 +98,8 @@ class Window:
         read, failures = await read_states(missing, sample.block, head, rpc)
         states.update(read)
         if rpc.is_paced and any(isinstance(error, LaterStateError) for error in failures.values()):
-            # After a reorganisation it is the header that is wrong, and every attempt would fail.
-            # A round does not check that, because other causes last and would double its requests.
+            # A reorganisation may have replaced these headers, which would fail every attempt.
+            # Rounds skip this, because a faulty endpoint would double their requests.
             with suppress(SourceError):
                 await self._times.refresh({first.number, last.number}, rpc.read_header)
         return failures

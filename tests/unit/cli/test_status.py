@@ -574,6 +574,16 @@ def test_source_error_is_shown_while_prices_are_fresh(priced, code, node, capsys
     assert (found, REFUSED in out) == (code, True)
 
 
+def test_failing_source_is_named_once_while_the_others_give_a_price(node, capsys) -> None:
+    failing = {"kraken": "http_4xx: status 451", "okx": "stale: 2 h old"}
+    sources = {"counted": {PAIR: 2}, "failing": failing, "rejected": {"okx": f"{PAIR}: stale"}}
+    node.serve(change_responses(lambda _, status: status["sources"].update(sources)))
+    code, out = run_status(node, capsys)
+    assert code == HEALTHY
+    assert "  kraken fails: http_4xx: status 451\n  okx gives no quote for ETH-USD: stale\n" in out
+    assert "okx fails" not in out
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [60, 80])
 @pytest.mark.parametrize("count", [4, 16, 101])

@@ -55,6 +55,7 @@ _CONTAINERS: Final = (
     "test_one_server_edits",
     "test_one_server_pool",
     "test_one_server_recovery",
+    "test_one_server_runbooks",
     "test_publishing",
 )
 _CLUSTER = pytest.StashKey[Cluster]()

@@ -1,4 +1,4 @@
-"""Servers that follow docs/guides/one-server.md, with anvil and a simulated price API.
+"""Servers that follow the two one-server guides, with anvil and a simulated price API.
 
 Each server is a copy of the checkout with its own Compose project and Docker network. It reaches
 the chain, the API and the other servers' published ports through the gateway of Docker's default
@@ -35,6 +35,7 @@ from support.localnet.guide import check_output
 from support.localnet.live_network import find_free_ports
 
 GUIDE: Final = "guides/one-server.md"
+OPERATIONS: Final = "guides/operate-one-server.md"
 _CHECKOUT: Final = ("deploy", "node", "operator", "scripts", ".dockerignore", ".gitignore")
 _BUILD_FILES: Final = (
     "Dockerfile.node",
@@ -48,8 +49,17 @@ _PORTS: Final = 32
 FUNDS: Final = 10**17
 
 
+def find_guide(heading: str) -> str:
+    return GUIDE if f"## {heading}\n" in (manual.DOCS / GUIDE).read_text() else OPERATIONS
+
+
 def read_block(heading: str, number: int = 0, edits: dict[str, str] | None = None) -> str:
-    return manual.read_block(GUIDE, heading, number, edits)
+    return manual.read_block(find_guide(heading), heading, number, edits)
+
+
+def read_step(heading: str, number: int = 0, page: str = manual.STEPS, **values: str) -> str:
+    """Return a runbook step's commands for one server, with values for its placeholders."""
+    return manual.read_block(page, heading, number, values, platform="One server")
 
 
 class Outside:
@@ -176,7 +186,7 @@ class Server:
         """Run a block of the guide, whose output must have the phrases that the guide shows."""
         output = self.run(read_block(heading, number), typed)
         if shown:
-            check_output(GUIDE, heading, output, *shown, number=number)
+            check_output(find_guide(heading), heading, output, *shown, number=number)
         return output
 
     def set_up(self, interval_s: int = 5) -> None:
@@ -185,8 +195,16 @@ class Server:
         self.deploy("ETH-USD")
 
     def create(self, manifest: str) -> None:
+        code, output = self.check_sources(manifest)
+        assert code == 0, output
+        self.initialize()
+
+    def check_sources(self, manifest: str) -> tuple[int, str]:
         self.avoid_defaults()
         (self.home / "manifest.yaml").write_text(manifest)
+        return self.attempt(read_block("Check the sources"))
+
+    def initialize(self) -> None:
         created = self.follow("Set up the server", "trusted hash")
         self.trusted_hash = find_value("trusted hash", created)
 

@@ -41,9 +41,9 @@ def test_investigation_guide_reaches_members_and_database(
     database = {" 5432": f" {port + 4}:5432", "1:5432": f"1:{port + 4}"}
     steps = (
         f"cd {tmp_path}; mkdir incident; trap 'kill $(jobs -p) || true' EXIT",
-        read_block(guide, "Reach the members", edits=scope | {"8081": str(port)}),
-        read_block(guide, "Check that it was stored", edits=scope | database),
-        read_block(guide, "Keep the evidence", 1, scope),
+        read_block(guide, "Reach the members", 1, scope | {"8081": str(port)}),
+        read_block(guide, "Check that it was stored", 1, scope | database),
+        read_block(guide, "Keep the evidence", 1, scope, platform="Kubernetes"),
         # The ports open in the background.
         'retry() { for _ in {1..30}; do "$@" && return; sleep 1; done; false; }',
         f"retry gossip-price explain ETH-USD --url 127.0.0.1:{{{port}..{port + 3}}}",

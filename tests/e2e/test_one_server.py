@@ -1,4 +1,4 @@
-"""docs/guides/one-server.md, from a clone to a monitored feed, and on to four servers.
+"""The two one-server guides, from a clone to a monitored feed, and on to four servers.
 
 Docker, Compose, Postgres and anvil are real. `one_server.py` says what is replaced.
 """
@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import threading
@@ -24,6 +25,7 @@ from e2e import measured
 from e2e.one_server import (
     FUNDS,
     GUIDE,
+    OPERATIONS,
     find_prices,
     find_value,
     get_status,
@@ -105,9 +107,10 @@ def read_passwords(server):
 
 
 def test_ten_commands_give_a_feed_with_the_networks_price(server):
-    blocks = [read_block("Set up the server", number) for number in range(2)]
+    blocks = [read_block("Check the sources")]
+    blocks += [read_block("Set up the server", number) for number in range(2)]
     blocks += [read_block("Deploy the feed", number) for number in range(3)]
-    blocks += [read_block("Back up"), "crontab -e"]
+    blocks += ["crontab -e"]
     commands = sum(len(block.splitlines()) for block in blocks)
     assert commands <= 10
 
@@ -162,6 +165,18 @@ def test_outage_check_stops_pinging_while_the_node_or_the_wallet_needs_attention
     assert "database" in httpx.get(f"{server.node_url}/api/v1/health").json()["detail"]
     server.compose.run("start", "postgres")
     eventually("a repaired server pings", pings)
+
+
+def test_daily_backup_runs_in_the_environment_of_cron(server, switch):
+    url, requests = switch
+    edits = {"17 3 * * * ": "", "https://monitor.example": url}
+    line = manual.read_block(GUIDE, "Back up daily", edits=edits, language="text")
+    kept = (f'{name}="${name}"' for name in ("HOME", "DOCKER_CONFIG", "POSTGRES_IMAGE"))
+    server.run(f"cd; env -i PATH=/usr/bin:/bin {' '.join(kept)} sh -c {shlex.quote(line)}")
+    (archive,) = server.home.glob("backups/daily/*.tar.gz")
+    assert set(read_archive(archive)) >= BACKED_UP
+    assert find_prices(archive).stat().st_size > 0
+    assert requests == ["/backup"]
 
 
 def test_containers_are_restricted_and_see_only_their_own_secrets(server):
@@ -268,8 +283,11 @@ def test_new_clone_gets_its_own_project_and_loses_nothing_to_mistakes(outside, t
         new.refuse("DOCKER_HOST=unix:///nonexistent ./manage keys", "/nonexistent")
         assert not (new.directory / ".env").exists()
         (new.directory / ".env").write_text("# COMPOSE_PROJECT_NAME=old\nA=without_newline")
-        output = new.attempt("./manage init")[1]  # It makes the keys, and then reads the manifest.
+        new.refuse("./manage sources", "/config/manifest.yaml")
         new.use_project(new.run("docker compose config | sed -n 's/^name: //p'").strip())
+        assert not new.run("docker compose ps --all --quiet")
+        new.refuse("./manage backup ~/backups", "has no keys")
+        output = new.attempt("./manage init")[1]  # It makes the keys, and then reads the manifest.
         assert re.fullmatch("gossip-price-[0-9a-f]{8}", new.compose.name)
         assert new.compose.name != default
         assert 'published: "28180"' in new.run("docker compose --profile pusher config")
@@ -514,7 +532,7 @@ def test_feed_keeps_its_address_while_the_network_grows_to_four(own_server, outs
         edits = {"--lead 1h": "--lead 1m", "/dns4/$PUBLIC_HOST/tcp/8000": address}
         announce = read_block("Announce the members", edits=edits)
         output = acme.run(announce)
-        check_output(GUIDE, "Announce the members", output, "3 of 3 must sign", "remaining  1")
+        check_output(OPERATIONS, "Announce the members", output, "3 of 3 must sign", "remaining  1")
         acme.wait_for_status("not connected to any peer")
         adopt(joiners, acme.home / "network.json")
         acme.wait_for_status("3 of 3 members online", "3 signers")
@@ -522,7 +540,7 @@ def test_feed_keeps_its_address_while_the_network_grows_to_four(own_server, outs
 
         assert "remaining" not in acme.run(announce)
         adopt(joiners, acme.home / "network.json")
-        grown = manual.read_block(GUIDE, "Finish the change", language="text")
+        grown = manual.read_block(OPERATIONS, "Finish the change", language="text")
         for server in (acme, *joiners):
             server.wait_for_status(grown, "\nhealthy")
         acme.wait_for_update(time.time())

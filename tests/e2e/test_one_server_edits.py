@@ -6,10 +6,12 @@ import time
 
 import pytest
 
-from e2e.one_server import open_outside, open_server
+from e2e.one_server import open_outside, open_server, read_step
 from e2e.waiting import eventually
+from support.localnet.guide import check_output
+from support.manual import STEPS
 
-HEADING = "Confirm a withheld price"
+HEADING = "Accept a withheld price"
 
 
 def make_manifest(server, scale):
@@ -24,7 +26,7 @@ def make_manifest(server, scale):
 
 def edit(server, scale):
     (server.directory / "config" / "manifest.yaml").write_text(make_manifest(server, scale))
-    server.run("docker compose restart node")
+    server.run(read_step("Change a setting"))
 
 
 def wait_for_rounds(server):
@@ -50,7 +52,7 @@ def test_doubled_price_never_reaches_the_feed_and_an_accepted_correction_does(tm
         server.wait_for_status("withholds a price", "revert the edit")
         server.run("./manage rotate")
         wait_for_rounds(server)
-        server.follow(HEADING, "too far from the last proven")
+        check_output(STEPS, HEADING, server.run(read_step(HEADING)), "too far from the last proven")
         assert server.read_feed()[1] == pytest.approx(first, rel=0.1)
 
         edit(server, 1)
@@ -61,6 +63,7 @@ def test_doubled_price_never_reaches_the_feed_and_an_accepted_correction_does(tm
         edit(server, 100)
         wait_for_rounds(server)
         assert server.read_feed()[1] == pytest.approx(first, rel=0.1)
-        server.follow(HEADING, "is accepted in place of", number=1)
+        accepted = server.run(read_step(HEADING, 1, PAIR="ETH-USD"))
+        check_output(STEPS, HEADING, accepted, "is accepted in place of", number=1)
         server.wait_for_update(time.time())
         assert server.read_feed()[1] == pytest.approx(100 * first, rel=0.1)

@@ -17,14 +17,12 @@ import pytest
 
 from chain import own_token
 from chain.client import Anvil
-from chain.own_token import GUIDE, PRICE
+from chain.own_token import PRICE
 from e2e import measured
 from e2e.one_server import open_outside, open_server
 from e2e.programs import ROOT, run
 from e2e.waiting import eventually
-from support.manual import read_block
 
-HEADING = "Feed contracts from one server"
 EXCHANGES = "      - kraken\n      - bitstamp\n      - coingecko\n"
 
 
@@ -71,11 +69,10 @@ def test_feed_ignores_a_brief_swap_and_follows_a_lasting_move(tmp_path):
         pool = own_token.create_pool(chain)
         source = json.dumps({"name": "local", "url": api, "path": ["{pair}"]})
         edits = {EXCHANGES: f"      - {source}\n", "https://rpc.example.com": outside.rpc}
-        server.create(own_token.read_manifest(pool, edits))
-        _, output = server.attempt(read_block(GUIDE, HEADING))
+        _, output = server.check_sources(own_token.read_manifest(pool, edits))
         with (server.directory / "config" / "manifest.yaml").open("a") as manifest:
             manifest.write(own_token.find_floor(output))
-        server.run(read_block(GUIDE, HEADING, 1))
+        server.initialize()
         server.deploy("ACME-USD")
         first = server.read_feed()
         assert first[1] == pytest.approx(PRICE * 10**8, abs=1)

@@ -1,4 +1,4 @@
-"""A server of docs/guides/one-server.md through rotations, crashes, total loss and an upgrade.
+"""A server of the one-server guides through rotations, crashes, total loss and an upgrade.
 
 Docker, Compose, Postgres and anvil are real. `one_server.py` says what is replaced.
 """
@@ -22,6 +22,7 @@ from e2e.one_server import (
     open_outside,
     open_server,
     read_archive,
+    read_block,
     write_archive,
 )
 from e2e.programs import attempt, find_script, run
@@ -195,7 +196,7 @@ def test_server_of_the_last_release_keeps_its_keys_through_an_upgrade(server, ou
         older.delenv("PYTHON_IMAGE", raising=False)
         if base := os.environ.get("OLDER_PYTHON_IMAGE"):
             older.setenv("PYTHON_IMAGE", base)
-        server.follow("Set up the server")
+        server.run(read_block("Check the sources", edits={"./manage sources": "./manage init"}))
         # A server that 0.7.0 created keeps the default project through every upgrade.
         server.run("sed -i /COMPOSE_PROJECT_NAME/d .env")
         server.wait_for_status("\nhealthy")

@@ -18,7 +18,7 @@ from gossip_price.formats.rfc3339 import format_s
 from support.evm.evm_rpc import RpcChain, serve
 from support.localnet.live_network import DEADLINE_S, find_free_ports, make_environment, run_command
 from support.localnet.members import Members
-from support.manual import read_block
+from support.manual import STEPS, read_block
 
 pytestmark = pytest.mark.slow
 
@@ -65,8 +65,12 @@ def start_all(members, database):
         members.wait_for(index, "/api/v1/status")
 
 
-def run_step(members, heading, number=0, setup="", edits=None):
-    """Run a block of the guide, and check that it prints the lines shown, apart from times."""
+def run_step(members, heading, number=0, setup=""):
+    check_section(members, heading, setup + read_block(GUIDE, heading, number))
+
+
+def check_section(members, heading, script):
+    """Check that a script prints the lines that a section of the guide shows, apart from times."""
 
     def normalise(text):
         return " ".join(re.sub(r"[\d-]{10}T[\d:]{8}Z", "TIME", text).split())
@@ -74,7 +78,7 @@ def run_step(members, heading, number=0, setup="", edits=None):
     environment = make_environment()
     environment["PATH"] = f"{Path(sys.executable).parent}:{environment['PATH']}"
     done = subprocess.run(
-        ["bash", "-euc", setup + read_block(GUIDE, heading, number, edits)],
+        ["bash", "-euc", script],
         cwd=members.folder,
         env=environment,
         stdout=subprocess.PIPE,
@@ -105,7 +109,7 @@ def follow_guide(members, round_, database):
     run_step(members, "Check what was signed", 0, setup)
     run_step(members, "A wrong price", 0, setup)
     run_step(members, "A missing price", 0, setup)
-    run_step(members, "Check that it was stored", 1, setup)
+    run_step(members, "Check that it was stored", 2, setup)
     run_step(members, "Keep the evidence", 0, setup)
 
 
@@ -126,7 +130,10 @@ def check_pusher_below_base_fee(members):
         wait = f"until curl -s 127.0.0.1:{port}/status | grep -q fee_limit; do sleep 0.2; done\n"
         with subprocess.Popen(command, env=make_environment()) as pusher:
             try:
-                run_step(members, "Check that it was pushed", 1, wait, {"9100": port})
+                step = read_block(
+                    STEPS, "Get the pusher's status", 0, {"9100": port}, platform="Host"
+                )
+                check_section(members, "Check that it was pushed", wait + step)
             finally:
                 pusher.kill()
 

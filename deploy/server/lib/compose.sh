@@ -67,10 +67,14 @@ require_manifest() {
         fail "there is no manifest; add yours with: install -D -m 644 FILE $PWD/config/manifest.yaml"
 }
 
+is_set_up() {
+    docker volume inspect "$(get_project)_member" &>/dev/null
+}
+
 require_setup() {
     local project
     project=$(get_project)
-    docker volume inspect "${project}_member" &>/dev/null ||
+    is_set_up ||
         fail "the project $project is not set up; begin with ./manage init, keys or restore, or" \
             "if it was set up, put its COMPOSE_PROJECT_NAME back into .env; the directories in" \
             "$HOME/gossip-price-backups have the projects' names"

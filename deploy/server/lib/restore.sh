@@ -51,7 +51,7 @@ require_no_other_files() {
         cmp -s "$scratch/server/$file" "$1/$file" ||
             fail "nothing was restored: this server has a ${file#./} that differs from the" \
                 "backup's. To add only prices, pass a new archive from ./manage backup. Otherwise" \
-                "move the file away, or see \"Erase a server\" in docs/guides/one-server.md"
+                "move the file away, or see \"Erase a server\" in docs/guides/operate-one-server.md"
     done < <(cd "$scratch/server" && find . -type f)
 }
 

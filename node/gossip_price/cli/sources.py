@@ -58,7 +58,12 @@ from gossip_price.network.disagreement import find_deviation_warnings
 from gossip_price.network.document import DocumentError, NetworkFile
 from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import ProblemsError
-from gossip_price.pricing.combining import Combination, ResultsBySource, explain_unavailable
+from gossip_price.pricing.combining import (
+    Combination,
+    ResultsBySource,
+    Unpriced,
+    explain_unavailable,
+)
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 
@@ -180,7 +185,13 @@ def run(options: argparse.Namespace) -> int:
     else:
         now_ms = int(time.time() * 1000)
         lines = format_tables(
-            prices, bands, results.responses, results.pools, unpriced, now_ms=now_ms
+            prices,
+            bands,
+            results.responses,
+            results.pools,
+            unpriced,
+            expected_unlisted=_find_expected_unlisted(query, results.responses, unpriced),
+            now_ms=now_ms,
         )
         lines += [f"warning: {one}" for one in warnings]
         if comparisons is not None:
@@ -330,6 +341,37 @@ def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combinatio
         given = by_source[name]
         own[name] |= {pair: given[pair] for pair in planned.requested if pair in given}
     return Combination(plan, own, is_weighted=query.configured.weights is Weights.VOLUME)
+
+
+def _find_expected_unlisted(
+    query: _Query, responses: Sequence[SourceAnswer], unpriced: Sequence[Unpriced]
+) -> set[tuple[str, str]]:
+    """Return each (source name, pair) that is `unlisted` and needs no action from the user."""
+    plan = _plan_configured(query, query.pairs)
+    configured = {source.name: source for source in plan.sources}
+    without_price = {one.pair for one in unpriced}
+    expected = set()
+    for response in responses:
+        if response.reason is not Reason.UNLISTED or response.pair in without_price:
+            continue
+        source = configured.get(response.source)
+        if source is None or not _is_configured_for(source, response.pair, plan):
+            expected.add((response.source, response.pair))
+    return expected
+
+
+def _is_configured_for(source: Source, pair: str, plan: Plan) -> bool:
+    """Return whether the user has named `source` for `pair`, or has written its market's name."""
+    if pair in source.named_by:
+        return True
+    if pair not in plan.by_source[source.name].requested:
+        return False
+    if source.is_custom:
+        # A mistake in the URL or path can look like a missing market.
+        return True
+    market = source.find_market(pair).fill("{pair}")
+    preset_market = PRESETS[source.name].find_market(pair).fill("{pair}")
+    return market != preset_market
 
 
 def _list_warnings(query: _Query, results: _Results, late_pairs: Sequence[str]) -> list[str]:

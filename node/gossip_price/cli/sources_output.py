@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
@@ -67,14 +67,19 @@ def format_tables(
     pools: Pools,
     unpriced: Sequence[Unpriced],
     *,
+    expected_unlisted: Collection[tuple[str, str]],
     now_ms: int,
 ) -> list[str]:
-    """Return the output lines: each pair's price and band, a table of sources, and its pools."""
+    """Return the output lines: each pair's price and band, a table of sources, and its pools.
+
+    The responses in `expected_unlisted`, by source name and pair, share one line below the table.
+    """
     lines = []
     shown = {one.pair: one for one in prices}
     inputs = [one.pair for one in responses] + [one.pair for one in unpriced]
     for pair in dict.fromkeys([*shown, *inputs]):
         aggregate = shown.get(pair)
+        pair_responses = [one for one in responses if one.pair == pair]
         if aggregate is None:
             lines.append(f"{pair}  (used to calculate other pairs)")
         elif aggregate.price:
@@ -88,7 +93,7 @@ def format_tables(
                 lines[-1] += (
                     f"  band {_format_units(low)} to {_format_units(high)}, confidence {share:.2%}"
                 )
-        elif _is_explained([one for one in responses if one.pair == pair]):
+        elif _is_explained(pair_responses):
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}")
         else:
             lines.append(f"{pair}  NO PRICE: {aggregate.reason}: {aggregate.detail}")
@@ -97,8 +102,7 @@ def format_tables(
             for one in unpriced
             if one.pair == pair and one.role is not Role.PAIR
         )
-        rows = [_make_row(one, now_ms) for one in responses if one.pair == pair]
-        lines += [f"  {line}" for line in _align([_HEADINGS, *rows])] if rows else []
+        lines += _format_responses(pair_responses, expected_unlisted, now_ms)
         for (source, priced), pool in pools.items():
             if priced == pair:
                 lines += _format_pool(source, pool)
@@ -113,6 +117,22 @@ def format_comparison(one: Comparison) -> str:
         verdict = f"{one.compared - len(one.far)} sources agree"
         verdict += f"; do not add {', '.join(one.far)}, whose price differs" if one.far else ""
     return f"cross-check {one.pair}: {verdict}"
+
+
+def _format_responses(
+    responses: Sequence[SourceAnswer], expected_unlisted: Collection[tuple[str, str]], now_ms: int
+) -> list[str]:
+    rows = []
+    folded = []
+    for response in responses:
+        if (response.source, response.pair) in expected_unlisted:
+            folded.append(response.source)
+        else:
+            rows.append(_make_row(response, now_ms))
+    lines = _align([_HEADINGS, *rows]) if rows else []
+    if folded:
+        lines.append(f"unlisted: {', '.join(folded)}")
+    return [f"  {line}" for line in lines]
 
 
 def _format_pool(source: str, pool: PoolDescription) -> list[str]:

@@ -15,7 +15,9 @@ from gossip_price.cli import run
 from gossip_price.network.document import NetworkFile
 from gossip_price.spec.parse import make_resource
 from support.protocol.networks import make_network
+from support.sources import wire_formats
 from support.sources.canned_server import CannedServer, make_response
+from support.sources.exchange_proxy import serve_exchanges
 from support.sources.exchanges import Exchanges
 from support.sources.price_observer import NOW_S
 from support.sources.rpc_provider import make_chain_source, make_market
@@ -298,3 +300,79 @@ def test_prices_in_an_error_have_ten_digits(servers, capsys):
     servers.name(a=PRICED, b=make_response('{"ETH-USD": 2000.123456789012345678}'))
     assert run(["sources"]) == 1
     assert "2000.123457 is too far from the median 2500.311728\n" in capsys.readouterr().out
+
+
+@pytest.fixture
+def check_unlisted(monkeypatch, tmp_path, capsys):
+    """Run the command with two presets that list ETH and BTC, and with further sources."""
+    apis = {"own.example": lambda: {"BTC-USD": 60000}}
+    with serve_exchanges(tmp_path, {"ETH": 3000, "BTC": 60000}, apis) as variables:
+        for name, value in variables.items():
+            monkeypatch.setenv(name, value)
+
+        def check(pair, sources, *options):
+            price = {"sources": ["kraken", "bitstamp", *sources]}
+            file = tmp_path / "network.yaml"
+            file.write_text(json.dumps(make_resource({"pairs": [pair, "BTC-USD"], "price": price})))
+            code = run(["sources", "-f", str(file), *options])
+            first_pair = capsys.readouterr().out.split("\n\n")[0]
+            return code, first_pair.splitlines()
+
+        yield check
+
+
+WITHOUT_ETH = [{"name": name, "exclude": ["ETH"]} for name in ("gemini", "cryptocom")]
+OWN = {"name": "own", "url": "https://own.example/", "path": ["{pair}"], "staleAfter": "1h"}
+
+
+def test_expected_unlisted_sources_share_a_line_but_not_in_json(check_unlisted):
+    sources = [*WITHOUT_ETH, OWN | {"exclude": ["ETH"]}]
+    code, (_, _, *rows, last) = check_unlisted("ETH-USD", sources)
+    assert code == 0
+    assert [row.split()[0] for row in rows] == ["kraken", "bitstamp"]
+    assert last == "  unlisted: gemini, cryptocom, own"
+
+    _, (output,) = check_unlisted("ETH-USD", sources, "--json")
+    answers = json.loads(output)["answers"]
+    assert len([one for one in answers if one["reason"] == "unlisted" and one["detail"]]) == 3
+
+
+def test_preset_that_responds_without_the_market_is_folded(check_unlisted, monkeypatch):
+    respond = wire_formats.respond
+
+    def respond_without_eth(name, target, tickers, now_s):
+        listed = {"BTC": tickers["BTC"]} if name == "gemini" else tickers
+        return respond(name, target, listed, now_s)
+
+    monkeypatch.setattr(wire_formats, "respond", respond_without_eth)
+    code, lines = check_unlisted("ETH-USD", ["gemini"])
+    assert (code, lines[-1]) == (0, "  unlisted: gemini")
+
+
+@pytest.mark.parametrize(
+    ("pair", "source", "code", "cause"),
+    [
+        ("ETHH-USD", "gemini", 1, "no pair=ETHHUSD"),
+        ({"name": "ETH-USD", "minSources": 3}, WITHOUT_ETH[0], 1, "excluded by"),
+        (
+            {"name": "ETH-USD", "sources": ["kraken", "bitstamp", "gemini"]},
+            WITHOUT_ETH[0],
+            0,
+            "excluded by",
+        ),
+        ("ETH-USD", {"name": "gemini", "aliases": {"ETH": "ETHH"}}, 0, "no pair=ETHHUSD"),
+        ("ETH-USD", OWN, 0, "no ETH-USD"),
+    ],
+    ids=["mistyped pair", "too few sources", "named source", "mistyped alias", "custom source"],
+)
+def test_unexpected_unlisted_source_keeps_its_row(check_unlisted, pair, source, code, cause):
+    returned, lines = check_unlisted(pair, [source])
+    assert returned == code
+    assert f"  -  unlisted: {cause}" in lines[-1]
+
+
+def test_cross_check_keeps_only_the_rows_of_sources_that_the_user_named(check_unlisted):
+    pair = {"name": "ETH-USD", "sources": ["kraken", "bitstamp", "gemini"]}
+    _, lines = check_unlisted(pair, WITHOUT_ETH, "--cross-check")
+    assert any(line.startswith("  gemini ") and "unlisted: excluded" in line for line in lines)
+    assert lines[-1] == "  unlisted: cryptocom"

@@ -22,10 +22,15 @@ def list_anvil_options():
 def create_pool(chain):
     """Create a pool of a million tokens, and let the chain reach the present and go on."""
     pool = UniswapV2(chain, price=PRICE, liquidity=isqrt(10**24 * round(PRICE * 10**12)))
+    mine_to_present(chain)
+    return pool
+
+
+def mine_to_present(chain):
+    """Mine the blocks up to the present, and then go on in real time."""
     for time_s in range(chain.get_time_s() + BLOCK_S, int(time.time()), BLOCK_S):
         chain.request("evm_mine", time_s)
     chain.request("evm_setIntervalMining", BLOCK_S)
-    return pool
 
 
 def read_manifest(pool, edits=None):

@@ -8,15 +8,15 @@ import shlex
 import subprocess
 import sys
 import threading
-import time
 from pathlib import Path
 
 import httpx
 import pytest
 import yaml
 
+from chain.own_token import list_anvil_options, mine_to_present
+from chain.pools import UniswapV3
 from chain.programs import find_program, start_anvil
-from chain.uniswap import Pool
 from support.localnet.live_network import DEADLINE_S, LiveNetwork, find_free_ports, make_environment
 from support.manual import read_block
 
@@ -115,9 +115,12 @@ def sign_with_real_pool(manifest: dict) -> float:
 
 @pytest.mark.long
 def test_pool_is_priced_by_the_manifest(anvil, terminal) -> None:
-    with start_anvil("--timestamp", str(int(time.time()) - 3_600), "--chain-id", "8453") as chain:
+    with start_anvil(*list_anvil_options()) as chain:
         chain.compiled = anvil.compiled
-        pool = Pool(chain)
+        pool = UniswapV3(
+            chain, price=0.0005, decimals=(18, 18), symbols=("TOKEN", "WETH"), liquidity=10**22
+        )
+        mine_to_present(chain)
         manifest = yaml.safe_load(Path("oracle.yaml").read_text())
         *exchanges, source = sources = manifest["spec"]["price"]["sources"]
         # No exchange should be asked, but a mistake must not reach a real one.
@@ -126,16 +129,10 @@ def test_pool_is_priced_by_the_manifest(anvil, terminal) -> None:
             for name in exchanges
         ]
         source["url"] = chain.url
-        market = pool.to_market(base=pool.quote, quote=pool.base)
-        source["chain"]["markets"][0]["uniswapV3"] |= market["uniswapV3"]
+        addresses = {"address": pool.address, "base": pool.base, "quote": pool.quote}
+        source["chain"]["markets"][0]["pool"] |= addresses
         Path("oracle.yaml").write_text(yaml.safe_dump(manifest))
-        terminal.variables |= {"POOL_RPC": chain.url, "POOL": pool.address}
-        assert terminal.run("Check the pool") == read_block(
-            GUIDE, "Check the pool", language="text"
-        )
-        chain.request("evm_mine", int(time.time()))
-        assert_shown(terminal.run("Check the pool", 1), "Check the pool", 1)
-        chain.request("evm_setIntervalMining", 1)  # members refuse an old block
+        assert_shown(terminal.run("Check the pool"), "Check the pool")
         assert sign_with_real_pool(manifest) == pytest.approx(0.0005, rel=0.001)
 
 

@@ -17,7 +17,7 @@ from gossip_price.crypto import get_address
 from gossip_price.network.keys import generate_secret
 from support.api.api_node import ApiNode
 from support.evm.deployed import Deployed
-from support.evm.evm_rpc import RpcChain, serve
+from support.evm.evm_rpc import GWEI, RpcChain, serve
 from support.localnet.guide import read_block
 from support.localnet.live_network import DEADLINE_S, ROOT
 from support.localnet.systemd_host import Host, read_directives
@@ -65,6 +65,7 @@ async def test_pusher_pays_for_a_price_and_shows_no_secret(tmp_path: Path) -> No
     network = make_network(4, start=int(time.time()) // 15 * 15 - 15)
     node = ApiNode(network, tmp_path)
     chain = RpcChain()
+    chain.base_fee = GWEI  # below the example's --fee-max
     key = generate_secret()
     deployed = Deployed(network, time=int(time.time()))
     chain.chain = deployed.chain
@@ -83,5 +84,6 @@ async def test_pusher_pays_for_a_price_and_shows_no_secret(tmp_path: Path) -> No
             shown = host.read_public(PUSHER) + host.read_log(PUSHER)
             await asyncio.to_thread(host.run, f"systemctl stop {PUSHER}\n")
     assert "--chain-file" in shown
+    assert "--fee-max" in shown
     assert "zqxj" not in shown
     assert key.hex() not in shown

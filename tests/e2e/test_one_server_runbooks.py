@@ -172,7 +172,8 @@ def test_replaced_journal_and_network_file(server):
     update = manual.read_block(FORK, "Update the file")
     server.run(f"curl {server.node_url}/api/v1/epochs > epochs.json")
     assert "fingerprint" in server.run(prepare_shell() + update)
-    server.run(manual.read_block(FORK, "Leave the abandoned branch", 1), typed="y\n")
+    confirmed = {"./manage adopt": "echo y | ./manage adopt"}
+    server.run(manual.read_block(FORK, "Leave the abandoned branch", 1, confirmed))
     show = read_step("Run a command", COMMAND="network show abandoned/network.json")
     assert server.trusted_hash in server.run(show)
 

@@ -77,7 +77,7 @@ class Chain:
             "walletSecret": {"name": metadata["name"], "key": "key"},
             "heartbeat": "1s",
             "pollInterval": "2s",
-            "largeMoveMaxFee": "1000gwei",  # makes the operator check the image with a Job
+            "largeMoveMaxFee": "1000gwei",
         }
         self._network.patch_spec(pushers=[pusher])
 

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import math
 import re
 from pathlib import Path
 
-from support.kube.kube_api import Api
+from support.kube.kube_api import Api, eventually
 from support.kube.kube_cluster import Cluster
 from support.kube.kube_kubelet import Kubelet
 from support.kube.kube_networks import make_network, wait_condition, wait_ready
@@ -32,6 +33,34 @@ async def test_get_and_describe_show_columns_and_events(
     assert "Ready: prices are being signed" in events or "Ready: the first prices are due" in events
     (stalled,) = (line for line in events.splitlines() if "Stalled: Secret eth-node-3" in line)
     assert stalled.split()[:2] == ["Warning", "IdentityMissing"]
+
+
+async def test_get_tells_a_rollout_from_a_failed_node(
+    cluster: Cluster, api: Api, kubelet: Kubelet, operator: Operator
+) -> None:
+    async def get_row() -> str:
+        return await cluster.kubectl("get", "-n", api.namespace, "pn", "-o=wide", "--no-headers")
+
+    await api.create("pricenetworks", make_network())
+    await wait_ready(cluster, api)
+    kubelet.start_steps = math.inf
+    await api.change("pricenetworks", "eth", {"spec": {"nodes": {"restartedAt": "now"}}})
+
+    async def has_restarted() -> bool:
+        return "since" in (await api.get("pricenetworks", "eth"))["status"].get("progress", {})
+
+    await eventually("the operator waits for the new pod", has_restarted)
+    row = await get_row()
+    assert row.split()[1:3] == ["False", "RollingOut"]
+    assert row.split("  ")[-1].strip() in (ROOT / "docs/run/rollouts.md").read_text().splitlines()
+
+    kubelet.nodes["eth-node-2"].problems["clock"] = "the clock is wrong"
+    await wait_condition(api, "NodesReady", "False", "NotReady")
+    assert "node 2: the clock is wrong" in await get_row()
+
+    del kubelet.nodes["eth-node-2"].problems["clock"]
+    kubelet.start_steps = 0
+    assert "progress" not in (await wait_ready(cluster, api))["status"]
 
 
 async def test_documented_apply_commands_produce_ready_network(

@@ -78,6 +78,7 @@ def read_workload(
         updated=status.get("updatedReplicas", 0),
         ready=status.get("readyReplicas", 0),
         is_current=is_current,
+        is_updating=status.get("currentRevision") != status.get("updateRevision"),
         is_crashing=any(map(_has_failing_container, new_pods)),
         has_crash_loop=loop is not None,
         crash_restart=(loop or {}).get("running", {}).get("startedAt", ""),

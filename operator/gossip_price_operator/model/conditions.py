@@ -14,6 +14,8 @@ from typing import Any, Final
 MESSAGE_LENGTH_MAX: Final = 1024
 #: Maximum length of a single object's error text within a condition message.
 PROBLEM_LENGTH_MAX: Final = 160
+#: The reason of a condition that is False only because the operator is starting pods.
+UPDATING: Final = "Updating"
 
 
 class Truth(Enum):

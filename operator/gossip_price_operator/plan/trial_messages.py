@@ -11,7 +11,13 @@ from gossip_price.network.pairs import format_pairs
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause, format_nodes, make_printable
 from gossip_price_operator.model.stopped_edit import Part, Setting
-from gossip_price_operator.model.values import ROLLOUT_STOPPED, PriceStop, Wait
+from gossip_price_operator.model.values import (
+    ROLLING_OUT,
+    ROLLOUT_STOPPED,
+    ROLLOUT_WAITING,
+    PriceStop,
+    Wait,
+)
 from gossip_price_operator.plan.desired import Desired
 from gossip_price_operator.plan.price_check import Gap
 from gossip_price_operator.plan.results import Results
@@ -25,16 +31,21 @@ _DELIST: Final = "remove a pair that has been delisted"
 def make_ready_wait(outdated: Collection[int]) -> Wait:
     """Describe the nodes that wait for another to become ready."""
     when = "will be updated one at a time once all other nodes are ready"
-    return Wait("RolloutWaiting", f"{format_nodes(outdated)}: {when}")
+    return Wait(ROLLOUT_WAITING, f"{format_nodes(outdated)}: {when}")
 
 
 def make_report_wait(results: Results, silent: Sequence[int]) -> Wait:
-    """Describe the members that have yet to report a query of their sources."""
+    """Describe the members that have yet to report a query of their sources.
+
+    Every rollout waits for that, so the override is offered only once the report is overdue.
+    """
     message = (
         f"{format_nodes(results.outdated)}: will be updated after a report of prices from"
-        f" {format_nodes(silent)}; to continue without one, run {_format_override(results.desired)}"
+        f" {format_nodes(silent)}"
     )
-    return Wait("RollingOut", message)
+    if results.observed.progress.is_overdue(results.now):
+        message += f"; to continue without one, run {_format_override(results.desired)}"
+    return Wait(ROLLING_OUT, message)
 
 
 def make_loss_stop(results: Results, lost: Mapping[int, set[str]]) -> Wait:

@@ -30,7 +30,7 @@ from gossip_price.spec.price_rules import (
     review_sources,
 )
 from gossip_price_operator.model import names
-from gossip_price_operator.model.conditions import format_time
+from gossip_price_operator.model.conditions import UPDATING, format_time
 from gossip_price_operator.model.values import ROLLOUT_STOPPED, RULES_PENDING, Manifest, Plan
 from gossip_price_operator.resources.metadata import compute_hash
 from gossip_price_operator.status.backup import BACKUP_SUCCEEDED
@@ -68,7 +68,7 @@ _FALSE_IS_GOOD: Final = frozenset({"Stalled", "Degraded"})
 #: must act.
 _REASON_MATTERS: Final = ("Stalled", "Degraded", PUSHERS_READY, REPLICAS_READY)
 #: Reasons that indicate normal progress and so produce no Warning event.
-_PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating"})
+_PROGRESS_REASONS: Final = frozenset({"Creating", "Starting", "Migrating", UPDATING})
 #: Reasons of Reconciling for which a node is expected to be unready.
 _NODE_CHANGES: Final = frozenset({"RollingOut", "RollingWithoutSpare", "NewNodesNotReady"})
 
@@ -309,7 +309,7 @@ def _is_expected(
     is_bad = any(
         other["status"] == ("True" if other["type"] in _FALSE_IS_GOOD else "False")
         for other in conditions
-        if other["type"] not in ignored
+        if other["type"] not in ignored and other["reason"] != UPDATING
     )
     return item["type"] == "Ready" and not is_bad
 

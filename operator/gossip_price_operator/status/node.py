@@ -10,6 +10,7 @@ from gossip_price.network.document import Document
 from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import (
+    UPDATING,
     Cause,
     Condition,
     Problem,
@@ -30,8 +31,6 @@ from gossip_price_operator.status.view import View
 
 #: More claims would not fit into a condition's message.
 _CLAIMS_MAX: Final = 6
-#: Readiness problems that are normal for a node that has just started.
-_TRANSIENT_PROBLEMS: Final = frozenset({"peers"})
 
 
 def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
@@ -45,8 +44,9 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
         return condition(Truth.FALSE, "Creating", "the bootstrap nodes are being created")
     if workload.is_ready and workload.replicas == wanted:
         return condition(Truth.TRUE, "Ready", f"{wanted} of {wanted} bootstrap nodes are ready")
-    if workload.ready >= wanted and not (workload.problem or workload.lost_machine):
-        return condition(Truth.FALSE, "NotReady", "the bootstrap nodes are being updated")
+    is_changing = workload.is_updating or not workload.is_current or workload.ready >= wanted
+    if is_changing and not (workload.problem or workload.lost_machine):
+        return condition(Truth.FALSE, UPDATING, "the bootstrap nodes are being updated")
     problem = f" ({workload.problem})" if workload.problem else ""
     remedy = format_machine_remedy([workload.lost_machine]) if workload.lost_machine else ""
     return condition(
@@ -73,15 +73,19 @@ def check_nodes(view: View, spec: NetworkSpec, document: Document | None) -> Con
             bad[number] = _find_problem(workload, health) or Problem("not ready")
         elif health is not None and not health.ready:
             bad[number] = _find_problem(None, health) or Problem("reports that it is not ready")
-    if bad:
-        lost = _find_lost_machines(observed, bad)
+    ready = f"{count - len(bad)} of {count} nodes are ready"
+    starting = bad.keys() & view.starting
+    progress = f"; {format_nodes(starting)}: starting" if starting else ""
+    if failed := {number: bad[number] for number in bad.keys() - starting}:
+        lost = _find_lost_machines(observed, failed)
         remedy = format_machine_remedy(lost) if lost else ""
-        problem = join_node_problems(bad)
-        detail = f"{count - len(bad)} of {count} nodes are ready; {problem.text}"
+        problem = join_node_problems(failed)
+        detail = f"{ready}; {problem.text}{progress}"
         return condition(Truth.FALSE, "NotReady", detail, cause=problem.cause).with_remedy(remedy)
-    detail = f"{count} of {count} nodes are ready"
+    if starting:
+        return condition(Truth.FALSE, UPDATING, f"{ready}{progress}")
     crowded = None if document is None else _find_crowded_machine(view, document)
-    return condition(Truth.TRUE, *(crowded or ("Ready", detail)))
+    return condition(Truth.TRUE, *(crowded or ("Ready", ready)))
 
 
 def _find_problem(workload: Workload | None, health: NodeHealth | None) -> Problem | None:
@@ -130,7 +134,7 @@ def list_members(view: View, document: Document) -> list[int]:
 
 
 def check_peers(
-    observed: Observed, document: Document | None, responses: Mapping[int, NodeHealth]
+    view: View, document: Document | None, responses: Mapping[int, NodeHealth]
 ) -> Condition:
     """Return PeersConnected from the responses of the desired nodes."""
     condition = make_condition_factory("PeersConnected")
@@ -142,11 +146,13 @@ def check_peers(
         if has_one_member and not wants_peers:
             return condition(Truth.TRUE, "SoleMember", "the network's only member needs no peer")
         detail = f"{format_nodes(alone)}: no connected peers"
+        if view.starting.issuperset(alone):
+            return condition(Truth.FALSE, UPDATING, f"{detail} yet")
         return condition(Truth.FALSE, "NodesAlone", detail).with_remedy(
             "check the BootstrapReady condition, that NetworkPolicies allow port 8000 and, if"
             " members run elsewhere, the addresses in spec.access.peers"
         )
-    up = [number for number, workload in observed.nodes.items() if workload.ready]
+    up = [number for number, workload in view.observed.nodes.items() if workload.ready]
     unresponsive = [
         number for number in up if number not in responses or responses[number].peers is None
     ]
@@ -209,5 +215,5 @@ def _find_absence(workload: Workload | None, health: NodeHealth | None) -> Probl
         return Problem("it has no Deployment")
     if workload.ready:
         return None
-    lasting = health is not None and not health.problems.keys() <= _TRANSIENT_PROBLEMS
+    lasting = health is not None and health.has_lasting_problem
     return _find_problem(workload, health if lasting else None)

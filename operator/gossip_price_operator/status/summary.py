@@ -18,6 +18,7 @@ from gossip_price.spec.parts import NetworkSpec
 from gossip_price_operator.model import names
 from gossip_price_operator.model.admission import add_admission_hint
 from gossip_price_operator.model.conditions import (
+    UPDATING,
     Condition,
     Truth,
     find_stall,
@@ -120,6 +121,7 @@ def compute_status(
     status: dict[str, Any] = {
         **backup,
         **plan.rollout.to_status(),
+        **plan.progress.to_status(),
         "observedGeneration": view.generation,
         "conditions": write_conditions(
             conditions, view.generation, now, previous.get("conditions")
@@ -262,19 +264,20 @@ def _summarize(
     if stalls := [wait for wait in plan.waits if wait.is_stalled]:
         return _summarize_stalled(stalls, domain)
     false = _select(domain, Truth.FALSE)
+    failing = [one for one in false if one.reason != UPDATING]
     unknown = _select(domain, Truth.UNKNOWN)
     waits = list(plan.waits)
     if plan.remove:
         waits.insert(0, Wait("NodesLeaving", f"{format_nodes(plan.remove)}: being removed"))
     if false or waits:
-        ready = _quote("Ready", Truth.FALSE, false, waits)
+        ready = _quote("Ready", Truth.FALSE, failing, waits, false)
     elif unknown:
         ready = _quote("Ready", Truth.UNKNOWN, unknown)
     else:
         return _summarize_ready(domain, data)
     if overdue:
         return [ready, *_summarize_overdue(overdue)]
-    return [ready, _quote("Reconciling", Truth.TRUE, waits, false, unknown), _NOT_STALLED]
+    return [ready, _quote("Reconciling", Truth.TRUE, waits, failing, false, unknown), _NOT_STALLED]
 
 
 def _select(domain: Iterable[Condition], truth: Truth) -> list[Condition]:
@@ -357,7 +360,7 @@ def _compute_conditions(
         check_postgres(spec, observed, responses),
         check_bootstrap(spec, observed),
         check_nodes(view, spec, document),
-        check_peers(observed, document, responses),
+        check_peers(view, document, responses),
         check_prices(view, document, responses, last_price, now),
         check_degraded(view, document, responses, now),
     ]

@@ -33,8 +33,8 @@ from gossip_price_operator.status.view import View
 _CLAIMS_MAX: Final = 6
 
 
-def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
-    """Return BootstrapReady."""
+def check_bootstrap(spec: NetworkSpec, observed: Observed, *, is_late: bool) -> Condition:
+    """Return BootstrapReady. `is_late` means that it has been False for too long for an update."""
     condition = make_condition_factory("BootstrapReady")
     workload = observed.bootstrap
     wanted = spec.bootstrap.replicas
@@ -44,8 +44,9 @@ def check_bootstrap(spec: NetworkSpec, observed: Observed) -> Condition:
         return condition(Truth.FALSE, "Creating", "the bootstrap nodes are being created")
     if workload.is_ready and workload.replicas == wanted:
         return condition(Truth.TRUE, "Ready", f"{wanted} of {wanted} bootstrap nodes are ready")
-    is_changing = workload.is_updating or not workload.is_current or workload.ready >= wanted
-    if is_changing and not (workload.problem or workload.lost_machine):
+    is_restarting = (workload.is_updating or not workload.is_current) and not is_late
+    has_problem = workload.problem or workload.lost_machine
+    if (is_restarting or workload.ready >= wanted) and not has_problem:
         return condition(Truth.FALSE, UPDATING, "the bootstrap nodes are being updated")
     problem = f" ({workload.problem})" if workload.problem else ""
     remedy = format_machine_remedy([workload.lost_machine]) if workload.lost_machine else ""

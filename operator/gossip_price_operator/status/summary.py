@@ -26,6 +26,7 @@ from gossip_price_operator.model.conditions import (
     format_time,
     write_conditions,
 )
+from gossip_price_operator.model.progress import STEP_MAX_S
 from gossip_price_operator.model.values import (
     PAUSE,
     Observed,
@@ -99,7 +100,7 @@ def compute_status(
     plan = _keep_write_stall(view.plan, previous) if view.is_paused else view.plan
     document = _find_active_epoch(observed, now)
     price = compute_last_price(observed, document, previous.get("lastPrice"))
-    domain = _compute_conditions(view, spec, document, price, now)
+    domain = _compute_conditions(view, spec, document, price, now, previous=previous)
     domain = add_policy_hints(view.name, spec, domain)
     overdue = _find_overdue(view, domain, now, previous)
     data = [
@@ -234,18 +235,12 @@ def _find_overdue(
     resembles a registry or exchange outage. A spec change clears the stall and restarts the
     deadline, unless the network is paused.
     """
-    before = {one.get("type"): one for one in previous.get("conditions") or ()}
-    deadline = format_time(now - PROGRESS_DEADLINE_S)
-
-    def has_lasted(name: str, truth: Truth) -> bool:
-        old = before.get(name, {})
-        return bool(old.get("status") == truth.value and old["lastTransitionTime"] <= deadline)
-
-    was_overdue = before.get("Stalled", {}).get("reason") == _OVERDUE
+    deadline = now - PROGRESS_DEADLINE_S
+    was_overdue = _get_condition(previous, "Stalled").get("reason") == _OVERDUE
     is_edited = previous.get("observedGeneration") != view.generation
     if is_edited and not (was_overdue and view.is_paused):
         return []
-    if not was_overdue and not has_lasted("Reconciling", Truth.TRUE):
+    if not was_overdue and not _has_lasted(previous, "Reconciling", Truth.TRUE, deadline):
         return []
     observed = view.observed
     excused = {"Degraded"}
@@ -254,7 +249,17 @@ def _find_overdue(
     if observed.file is not None and now < observed.file.epochs[-1].start + AWAITED_S:
         excused.add("PricesFlowing")  # the newest epoch has not had time to produce a price
     false = (one for one in domain if one.truth is Truth.FALSE and one.type not in excused)
-    return [one for one in false if has_lasted(one.type, Truth.FALSE)]
+    return [one for one in false if _has_lasted(previous, one.type, Truth.FALSE, deadline)]
+
+
+def _get_condition(status: Mapping[str, Any], name: str) -> Mapping[str, Any]:
+    return next((one for one in status.get("conditions") or () if one.get("type") == name), {})
+
+
+def _has_lasted(status: Mapping[str, Any], name: str, truth: Truth, since: int) -> bool:
+    """Return whether a condition has had this value since the Unix time `since`, or for longer."""
+    old = _get_condition(status, name)
+    return old.get("status") == truth.value and old["lastTransitionTime"] <= format_time(since)
 
 
 def _summarize(
@@ -352,13 +357,16 @@ def _compute_conditions(
     document: Document | None,
     last_price: Mapping[str, Any] | None,
     now: int,
+    *,
+    previous: Mapping[str, Any],
 ) -> list[Condition]:
     observed = view.observed
+    is_bootstrap_late = _has_lasted(previous, "BootstrapReady", Truth.FALSE, now - STEP_MAX_S)
     numbers = range(spec.nodes.count)
     responses = {number: observed.health[number] for number in numbers if number in observed.health}
     return [
         check_postgres(spec, observed, responses),
-        check_bootstrap(spec, observed),
+        check_bootstrap(spec, observed, is_late=is_bootstrap_late),
         check_nodes(view, spec, document),
         check_peers(view, document, responses),
         check_prices(view, document, responses, last_price, now),

@@ -245,6 +245,15 @@ async def test_bootstrap_nodes_show_their_update_but_not_as_a_failure():
     assert cluster.columns[0] == "NotReady"
 
 
+async def test_bootstrap_node_that_does_not_come_back_has_failed():
+    cluster = await start(phases=["booting"] * 99)
+    cluster.edit(bootstrap=IMAGE["bootstrap"])
+    await cluster.run(3, LIMIT_S // 3)
+    assert cluster.columns[0] == "Updating"
+    await cluster.run(1)
+    assert cluster.columns[0] == "NotReady"
+
+
 async def start_any(rng):
     """Return a network of any size and pace, to which an edit has just been applied."""
     cluster = await start(rng.choice([1, 3, 4, 5]), rng.choice(["5s", "10m"]))
@@ -255,7 +264,7 @@ async def start_any(rng):
 
 @pytest.mark.parametrize("seed", range(12))
 async def test_healthy_change_never_looks_failed_or_offers_the_override(seed):
-    rng = random.Random(seed)
+    rng = random.Random(seed)  # noqa: S311
     cluster = await start_any(rng)
     for _ in range(rng.randrange(1, 6)):
         if not (await cluster.run(1, 20)).is_ready:
@@ -272,7 +281,7 @@ async def test_healthy_change_never_looks_failed_or_offers_the_override(seed):
 
 @pytest.mark.parametrize("seed", range(16))
 async def test_any_failure_during_a_rollout_shows(seed):
-    rng = random.Random(seed)
+    rng = random.Random(seed)  # noqa: S311
     cluster = await start_any(rng)
     fault = list(FAULTS)[seed % len(FAULTS)]
     await cluster.run(rng.randrange(1, 10), 20)

@@ -172,11 +172,20 @@ def test_daily_backup_runs_in_the_environment_of_cron(server, switch):
     edits = {"17 3 * * * ": "", "https://monitor.example": url}
     line = manual.read_block(GUIDE, "Back up daily", edits=edits, language="text")
     kept = (f'{name}="${name}"' for name in ("HOME", "DOCKER_CONFIG", "POSTGRES_IMAGE"))
-    server.run(f"cd; env -i PATH=/usr/bin:/bin {' '.join(kept)} sh -c {shlex.quote(line)}")
-    (archive,) = server.home.glob("backups/daily/*.tar.gz")
-    assert set(read_archive(archive)) >= BACKED_UP
-    assert find_prices(archive).stat().st_size > 0
-    assert requests == ["/backup"]
+    cron = f"cd; env -i PATH=/usr/bin:/bin {' '.join(kept)} sh -c {shlex.quote(line)}"
+    archives = server.list_archives()
+    server.run(cron)
+    (dump,) = server.home.glob("gossip-price-dumps/*/*")
+    assert dump.stat().st_mode & 0o777 == 0o600
+    assert dump.stat().st_size > 0
+
+    server.compose.run("stop", "postgres")
+    server.refuse(cron, "")
+    assert "no prices are saved" in (server.home / "backup.log").read_text()
+    server.compose.run("start", "postgres")
+    server.wait_until_monitored()
+    assert list(dump.parent.iterdir()) == [dump]
+    assert (requests, server.list_archives()) == (["/backup"], archives)
 
 
 def test_containers_are_restricted_and_see_only_their_own_secrets(server):

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from e2e.one_server import FUNDS, open_outside, open_server, read_step
+from e2e.one_server import FUNDS, open_outside, open_server, read_block, read_step
 from e2e.waiting import eventually
 from support import manual
 from support.localnet.guide import check_output
@@ -162,6 +162,18 @@ def test_database_repairs(server):
     server.run(manual.read_block("run/database.md", "Rotate passwords", 1))
     assert server.run(read_url).strip() != old_url
     server.refuse(f"docker compose exec -T postgres psql {old_url} -c SELECT", "authentication")
+
+
+def test_replaced_database(server):
+    stored = set(server.query("SELECT round FROM price_history"))
+    dump = server.run("./manage daily 2>/dev/null").strip()
+    server.follow("Replace the database")
+    server.wait_for_status("\nhealthy")
+    server.compose.run("stop", "node")  # It would refill the database from its journal.
+    server.change("DELETE FROM prices")
+    server.run(f"DUMP={dump}; {read_block('Replace the database', 1)}")
+    assert set(server.query("SELECT round FROM price_history")) >= stored
+    server.run(read_step(SERVICES))
 
 
 def test_replaced_journal_and_network_file(server):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import random
 import re
 import shutil
 import subprocess
@@ -154,32 +155,22 @@ def test_real_df_passes_a_disk_with_space_and_fails_a_missing_directory(tmp_path
     assert run_cron(tmp_path, tmp_path / "missing") == ["outage"]
 
 
-def back_up_daily(home: Path, backup: str) -> tuple[list[str], bool]:
-    """Run the cron line with a script for `manage`. Return the files, and whether it pinged."""
-    (server := home / "gossip-price/deploy/server").mkdir(parents=True, exist_ok=True)
-    install(server, "manage", f'mkdir -p "$2" && cd "$2" && {backup}')
-    with serve({"/backup": 200}) as (monitor, pinged):
-        edits = {"17 3 * * * ": "", "https://monitor.example": f"http://{monitor}"}
-        line = read_block(GUIDE, "Back up daily", edits=edits, language="text")
-        assert "%" not in line
-        variables = {"PATH": "/usr/bin:/bin", "HOME": str(home)}
-        subprocess.run(["/bin/sh", "-c", line], cwd=home, env=variables, check=False)
-    return sorted(file.name for file in home.glob("backups/daily/*")), bool(pinged)
+@pytest.mark.parametrize("seed", range(20))
+def test_daily_backup_keeps_the_seven_newest_dumps_and_the_largest(tmp_path, seed):
+    chance = random.Random(seed)  # noqa: S311  # test data
+    (directory := tmp_path / "with space").mkdir()
+    others = ["mine.prices.dump", "gossip-price-20200101T031700Z.tar.gz"]
+    dumps = [f"gossip-price-202701{day:02}T031700Z.prices.dump" for day in range(1, seed + 2)]
+    sizes = {name: chance.randrange(6) for name in others + dumps}
+    for name in chance.sample(list(sizes), len(sizes)):  # A copy may have changed their times.
+        (directory / name).write_bytes(bytes(sizes[name]))
 
-
-def test_daily_backup_deletes_only_dumps_that_have_seven_successors(tmp_path: Path) -> None:
-    (home := tmp_path / "with space").mkdir()
-    days = [f"gossip-price-202701{day:02}T031700Z" for day in range(1, 11)]
-    for count, day in enumerate(days, 1):
-        dumps = [f"{one}.prices.dump" for one in days[:count][-7:]]
-        expected = sorted([*dumps, *(f"{one}.tar.gz" for one in days[:count])])
-        backup = f"touch -t 200001010000 {day}.tar.gz {day}.prices.dump"
-        assert back_up_daily(home, backup) == (expected, True)
-
-    # While the database is down, the command succeeds without a dump.
-    assert back_up_daily(home, "true") == (expected, True)
-    failed = "gossip-price-20270111T031700Z.prices.dump"
-    assert back_up_daily(home, f"touch {failed}; false") == ([*expected, failed], False)
+    library = DOCS.parent / "deploy/server/lib/daily.sh"
+    subprocess.run(
+        ["/bin/bash", "-euc", '. "$0"; delete_old_dumps "$1"', library, directory], check=True
+    )
+    largest = max(reversed(dumps), key=sizes.get)
+    assert {file.name for file in directory.iterdir()} == {*others, *dumps[-7:], largest}
 
 
 def test_first_guide_has_at_most_1700_words() -> None:

@@ -114,7 +114,7 @@ def test_ten_commands_give_a_feed_with_the_networks_price(server):
     commands = sum(len(block.splitlines()) for block in blocks)
     assert commands <= 10
 
-    server.follow("Set up the server", "1 of 1 members online", "healthy", number=1)
+    server.follow("Set up the server", "1 of 1 member online", "healthy", number=1)
     assert httpx.get(f"{server.node_url}/readyz").status_code == 200
     round_, answer = server.read_feed()
 

@@ -109,7 +109,7 @@ async def test_sole_member_is_healthy_in_every_view(open_page, monkeypatch, caps
     world.run_minutes(LASTING_MINUTES)
     async with serve(world.select(0).site) as url:
         assert await asyncio.to_thread(run, ["status", "--url", url]) == HEALTHY
-        assert "1 of 1 members online" in capsys.readouterr().out
+        assert "1 of 1 member online" in capsys.readouterr().out
         assert (await ask_health(url)).json() == {"health": "healthy"}
         page = await open_page(url)
         await expect_text(page, "body", "1 of 1 alive")

@@ -176,10 +176,12 @@ def list_processes(network: LocalNetwork, layout: Layout, prices: str) -> list[s
     document = network.file.epochs[-1]
     labels = make_labels(network)
     width = max(map(len, (BOOTSTRAP, *labels.values()))) + 2
+    nodes = "1 node" if len(document.members) == 1 else f"{len(document.members)} nodes"
+    needed = document.minimum_signers
+    signatures = "1 signature" if needed == 1 else f"{needed} signatures"
     lines = [
-        f"{format_pairs(document.pairs)} every {format_duration(document.interval)} by"
-        f" {len(document.members)} nodes, {document.minimum_signers} signatures needed, "
-        f"settled after {format_duration(document.settle)}",
+        f"{format_pairs(document.pairs)} every {format_duration(document.interval)} by {nodes},"
+        f" {signatures} needed, settled after {format_duration(document.settle)}",
         f"prices    {prices}",
         "",
         f"{BOOTSTRAP:<{width}}http://{layout.get_http(0):<17}{layout.get_listen(0):<28}"

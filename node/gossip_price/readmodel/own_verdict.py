@@ -43,7 +43,13 @@ class OwnVerdict:
         """Return the faults, with the texts that may be published."""
         if self._mono_s() >= self._fresh_until_s:
             self._faults = [
-                NetworkFault(kind=one.kind, member=one.member, text=one.public_text or one.text)
+                NetworkFault(
+                    kind=one.kind,
+                    member=one.member,
+                    text=one.public_text or one.text,
+                    pairs=list(one.pairs),
+                    missing=list(one.missing),
+                )
                 for one in find_faults(self._make_overview())
             ]
             self._fresh_until_s = self._mono_s() + VERDICT_CACHE_S

@@ -522,7 +522,10 @@ def test_pairs_are_grouped_by_their_number_of_sources(
 REFUSED = f"{PAIR}: 0 of 1 required sources (kraken: connection: [red]refused)"
 OWN_SOURCES = f"this node's price sources are failing: {REFUSED}"
 NO_QUORUM = "no quorum: 2 members are online, 3 must sign"
-TOO_FEW = "no quorum: only members 0, 1 took part in the latest rounds, 3 must sign"
+TOO_FEW = (
+    "no quorum: only members 0, 1 took part in the latest rounds, 3 must sign"
+    " (missing: members 2, 3)"
+)
 STALE = f"{PAIR}: the latest settled price is 100 s old (limit: 75 s)"
 
 

@@ -96,6 +96,13 @@ class NetworkMember(ResponseBody):
     name: Annotated[
         str | None, Meta(description="This node's own label for the member. It is not signed.")
     ] = None
+    disconnected: Annotated[
+        bool,
+        Meta(
+            description="Its latest heartbeat reports a connection to this node that has closed"
+            " since. It then counts as offline, although its `state` takes minutes to change."
+        ),
+    ] = False
 
 
 class MatrixRow(ResponseBody):
@@ -159,6 +166,12 @@ class NetworkFault(ResponseBody):
     kind: Annotated[FaultKind, Meta(description="The kind of fault. Later releases may add some.")]
     member: Annotated[Address | None, Meta(description="The member that it concerns, if any.")]
     text: Annotated[str, Meta(description="A description for people, whose wording may change.")]
+    pairs: Annotated[
+        list[Pair], Meta(description="The pairs of a `sources`, `price` or `waiting` fault.")
+    ] = field(default_factory=list)
+    missing: Annotated[
+        list[Address], Meta(description="The members that a `quorum` fault names as missing.")
+    ] = field(default_factory=list)
 
 
 class NetworkHealth(ResponseBody):

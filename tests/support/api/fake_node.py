@@ -327,6 +327,11 @@ class FakeNode:
             newest = max(known, key=lambda one: one["report"]["round"])
             return self.responses.get("latest") or JSONResponse({"prices": [newest]})
 
+        async def price_at(request: Request) -> Response:
+            unix_s = datetime.fromisoformat(request.query_params["time"]).timestamp()
+            price = next((one for one in self.prices if one["report"]["round"] <= unix_s), None)
+            return make_problem(404, "no price") if price is None else JSONResponse(price)
+
         async def network(_request: Request) -> Response:
             described = self.describe_network()
             return JSONResponse(described | {"faults": self._find_faults(described)})
@@ -359,6 +364,7 @@ class FakeNode:
         return [
             Route("/api/v1/prices", prices),
             Route("/api/v1/prices/latest", latest),
+            Route("/api/v1/prices/at", price_at),
             Route("/api/v1/network", network),
             Route("/api/v1/rounds", rounds),
             Route("/api/v1/sources", sources),

@@ -1,6 +1,6 @@
 // Loads the candles of the selected pair and range, and finds the gaps between them.
 
-import { ApiProblem, fetchJson } from "./connection.js";
+import { describeFailure, fetchJson } from "./connection.js";
 import { getNow } from "./model.js";
 
 const [MINUTE, HOUR, DAY] = [60, 3600, 86_400];
@@ -66,9 +66,8 @@ async function load(state, history) {
     history.problem = null;
     waitMs = complete ? IDLE_MS : INCOMPLETE_MS;
   } catch (error) {
-    const isResponse = error instanceof ApiProblem;
-    history.problem = isResponse ? error.message : "no valid response from the node";
-    waitMs = isResponse && error.isTemporary ? 1000 * error.retryAfterS : RETRY_MS;
+    history.problem = describeFailure(error);
+    waitMs = error.isTemporary ? 1000 * error.retryAfterS : RETRY_MS;
   }
   const freshMs = range.spanS === HOUR ? FRESH_MS.hour : FRESH_MS.longer;
   history.request = null;
@@ -87,6 +86,13 @@ export function findTip({ candles, newestRound }, latest) {
   const isNewer = timeS > newestRound && timeS >= candles.at(-1)?.startS;
   return isNewer ? { timeS, price: latest.price } : null;
 }
+
+/**
+ * Return the time up to which the candles have every price, in Unix seconds.
+ *
+ * `newestRound` alone can be far too early, if the candles loaded before the list of prices did.
+ */
+export const findSettledEnd = ({ toS, newestRound }, { settle }) => Math.max(newestRound, toS - settle);
 
 /**
  * Split the candles into runs without a missing period, and return {runs, gaps}.

@@ -42,16 +42,16 @@ function readColour(name) {
   return colour;
 }
 
-/** Plot the candles with their {runs, gaps, stepS, tip}, or remove the chart if `series` is null. */
+/** Plot the candles with their {runs, gaps, stepS, settledS, tip}, or remove the chart if `series` is null. */
 export function drawChart(series) {
   shown = series;
   if (series === null) {
     removePlot();
     return;
   }
-  const { runs, gaps, stepS, toS, newestRound, tip } = series;
-  // The open candle ends at its latest price, which leaves room for the tip.
-  const endS = tip === null ? toS : Math.max(newestRound, runs.at(-1).at(-1).startS);
+  const { runs, gaps, stepS, toS, settledS, tip } = series;
+  // The open candle leaves room for the tip.
+  const endS = tip === null ? toS : settledS;
   points = runs.flatMap((run) => [
     { timeS: run[0].startS - 1 },
     { timeS: run[0].startS, price: run[0].open, candle: run[0] },

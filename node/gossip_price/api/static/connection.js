@@ -20,6 +20,9 @@ export class ApiProblem extends Error {
   }
 }
 
+/** Return the cause of an error from `fetchJson`, for display. */
+export const describeFailure = (error) => (error instanceof ApiProblem ? error.message : "no valid response from the node");
+
 /**
  * GET a path under `base` and return the parsed JSON.
  *
@@ -75,7 +78,7 @@ export async function importWithRetry(importModule) {
  * limited stream slots. `getPath` returns the stream's path; call the returned function to
  * reconnect after that path changes.
  */
-export function subscribe(getPath, names, { onEvent, onOpen, onDisconnect }) {
+export function subscribe(getPath, names, { onEvent, onOpen, onDisconnect, onPause }) {
   let stream = null;
   let waitMs = BACKOFF_MS.initial;
   let timer = null;
@@ -108,6 +111,7 @@ export function subscribe(getPath, names, { onEvent, onOpen, onDisconnect }) {
     if (document.hidden) {
       clearTimeout(timer);
       close();
+      onPause();
     } else if (stream === null) {
       open();
     }

@@ -2,9 +2,10 @@
 
 import { ApiProblem, fetchJson } from "./connection.js";
 import { drawIfChanged, find, make, makeCell, makeTable, setText } from "./dom.js";
-import { formatPlural, formatPrice, formatTime } from "./format.js";
+import { formatPlural, formatPrice, formatTime, parseTime } from "./format.js";
 import { getNow } from "./model.js";
 import { drawMember } from "./names.js";
+import { drawRoundProof } from "./round-proof.js";
 import { describeReason, isUnlisted } from "./sources.js";
 import { formatRound } from "./view.js";
 
@@ -39,20 +40,22 @@ export function setUpEvidence(state, changeView) {
 export function drawEvidence(state) {
   const { network, view } = state;
   const pair = getPair(state);
-  if (view.round === "" || state.pair === null || network.role === "bootstrap") {
+  const timeMs = parseTime(view.round);
+  if (Number.isNaN(timeMs) || state.pair === null || network.role === "bootstrap") {
     request = null;
     dialog.close();
     return;
   }
-  const path = `round?${new URLSearchParams({ pair, time: view.round })}`;
+  const path = `round?${new URLSearchParams({ pair, time: formatRound(timeMs) })}`;
   if (request === null) dialog.showModal();
   if (request?.path !== path) request = { path, dueMs: 0, evidence: null, problem: "" };
   const { evidence, problem } = request;
-  const [now, timeMs] = [getNow(state), Date.parse(view.round)];
+  const now = getNow(state);
   const intervalMs = 1000 * (evidence ?? network).interval;
   const startMs = evidence ? 1000 * evidence.round : timeMs - (timeMs % intervalMs);
   const mayChange = Math.abs(now - startMs) < 2 * intervalMs + 1000 * network.settle;
   if (performance.now() >= request.dueMs) load(request, mayChange).then(state.redraw);
+  drawRoundProof(state, pair, timeMs, mayChange);
 
   // An earlier epoch may have had shorter rounds, which a step of a whole interval would skip.
   older.dataset.round = formatRound(startMs - 1000);

@@ -84,6 +84,17 @@ export function formatTime(ms, nowMs = ms) {
   return day === new Date(nowMs).toISOString().slice(0, 10) ? clock : `${day} ${clock}`;
 }
 
+/** A date, a time and a zone. A URL's query decodes the zone's unescaped plus sign as a space. */
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:\.\d+)? ?(?:Z|UTC|([-+ ])(\d\d)(?::?(\d\d))?)$/i;
+
+/** Parse a time in RFC 3339 or as psql prints it, to whole seconds. Returns Unix milliseconds, or NaN. */
+export function parseTime(text) {
+  const [, date, clock, sign, hours = "00", minutes = "00"] = TIME.exec(text.trim()) ?? [];
+  // Date.parse accepts 30 February.
+  if (!new Date(date).toJSON()?.startsWith(date)) return NaN;
+  return Date.parse(`${date}T${clock}${sign === "-" ? "-" : "+"}${hours}:${minutes}`);
+}
+
 /** Format a UTC time like `formatTime`, but without seconds. */
 export const formatMinute = (ms, nowMs = ms) => formatTime(ms, nowMs).slice(0, -3);
 

@@ -3,6 +3,7 @@
 import { drawBand } from "./band.js";
 import { drawIfChanged, find, make, makeIcon, setText } from "./dom.js";
 import { ELLIPSIS_DIGITS, formatPlural, formatPrice, formatRatio, formatDuration, formatTime, shorten, splitPrice } from "./format.js";
+import { getConnection } from "./freshness.js";
 import { getNow, analyzeObservations } from "./model.js";
 import { drawMember, findMember, formatMember } from "./names.js";
 
@@ -22,8 +23,8 @@ const VERDICTS = {
 };
 
 export function drawHeadline(state) {
-  const { price: newest, verdict, hasLoaded, problem } = state.latest;
-  const unloaded = problem === null ? "Loading…" : "Price unavailable";
+  const { price: newest, verdict, hasLoaded } = state.latest;
+  const unloaded = state.failures.has("latest") ? "Price unavailable" : "Loading…";
   const waiting = hasLoaded ? "No price yet" : unloaded;
   drawIfChanged(find("price"), newest ? [newest.id, newest.price] : waiting, () => {
     if (newest === null) return [make("span", { class: "waiting" }, waiting)];
@@ -97,14 +98,14 @@ function drawSigner(member, observation) {
   );
 }
 
-function describeNext({ network, connection }, now) {
-  if (connection !== "live") return "";
-  const intervalMs = 1000 * network.interval;
+function describeNext(state, now) {
+  if (getConnection(state) !== "live") return "";
+  const intervalMs = 1000 * state.network.interval;
   return `Next round in ${formatDuration(1000 * Math.ceil((intervalMs - (now % intervalMs)) / 1000))}`;
 }
 
 function describeFirstPrice({ network, latest }) {
-  if (!latest.hasLoaded) return latest.problem ?? "";
+  if (!latest.hasLoaded) return "";
   return `The first price appears once it is signed by ${formatPlural(network.quorum.needed, "member")}.`;
 }
 
@@ -119,7 +120,9 @@ function drawVerdict(verdict) {
   );
 }
 
-export function drawNetworkInfo({ connection, network, clock }) {
+export function drawNetworkInfo(state) {
+  const { network, clock } = state;
+  const connection = getConnection(state);
   const link = find("link");
   link.dataset.status = connection;
   const text = { connecting: "Connecting…", live: "Live", lost: "Disconnected" };

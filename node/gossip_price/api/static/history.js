@@ -1,6 +1,6 @@
 // The price history panel: the range buttons, the chart, its summary and its load status.
 
-import { findRuns, findTip, RANGES, syncHistory } from "./candles.js";
+import { findRuns, findSettledEnd, findTip, RANGES, syncHistory } from "./candles.js";
 import { importWithRetry } from "./connection.js";
 import { downloadCsv } from "./csv.js";
 import { find, make, setText } from "./dom.js";
@@ -54,7 +54,8 @@ export function drawHistory(state) {
   setText(find("chart-summary"), summary);
   setText(find("chart-coverage"), series ? describeCoverage(loaded, range, series.gaps) : "");
   find("chart-gaps").hidden = !series?.gaps.length;
-  chart?.drawChart(series && { ...series, ...loaded, stepS: range.stepS, tip });
+  const settledS = loaded && findSettledEnd(loaded, state.network);
+  chart?.drawChart(series && { ...series, ...loaded, stepS: range.stepS, settledS, tip });
 }
 
 /** Return the text that takes the place of the chart, or "" if there is a chart. */

@@ -1,10 +1,11 @@
 // Dashboard entry point: fetches data from the node, subscribes to its events and schedules
 // redraws.
 
-import { ApiProblem, fetchJson, subscribe } from "./connection.js";
+import { ApiProblem, describeFailure, fetchJson, subscribe } from "./connection.js";
 import { find, setText } from "./dom.js";
 import { drawEvidence, setUpEvidence } from "./evidence.js";
 import { listFaults } from "./faults.js";
+import { measureElapsedMs, POLL_MS, readClocks } from "./freshness.js";
 import { drawHeadline, drawNetworkInfo } from "./headline.js";
 import { drawHistory, setUpHistory } from "./history.js";
 import { checkLatest, refreshLatest } from "./latest.js";
@@ -18,7 +19,7 @@ import {
   getNow,
   makeLatest,
   makeState,
-  setClock,
+  setNetwork,
   setRounds,
 } from "./model.js";
 import { drawNotices } from "./notices.js";
@@ -36,15 +37,13 @@ import {
 import { drawFeed, refreshFeed } from "./pyth.js";
 import { drawSources } from "./sources.js";
 import { refreshEpochs, restoreTrusted, saveTrusted } from "./trust.js";
-import { readView, writeView } from "./view.js";
+import { pinPair, readView, writeView } from "./view.js";
 
 const ROUNDS = 12;
 /** Number of prices that "Show older prices" adds. Proofs are costly, so only listed ones load. */
 const OLDER_ROWS = 24;
 /** Delay per pair before the table of pairs reloads, which bounds its traffic in large networks. */
 const QUOTE_DELAY_MS = 4;
-/** Interval for polling the network status, because a dead connection produces no events. */
-const POLL_MS = 10_000;
 /** Delay that combines a burst of events into one request. */
 const COALESCE_MS = 300;
 /** Delay from an event to a request for the faults, which the node reuses for a second. */
@@ -68,7 +67,7 @@ const state = makeState(readView());
 let shownCount = INITIAL_ROWS;
 let drawing = false;
 let quotesAskedMs = 0;
-let isSubscribed = false;
+let polled = readClocks();
 let resubscribe = () => {};
 const scheduled = new Map(); // request key → timer
 
@@ -100,23 +99,20 @@ function draw() {
   find("older").hidden = state.prices.length <= shownCount && state.next === null;
 }
 
-function setConnection(status) {
-  state.connection = status;
-  state.redraw();
-}
-
-/** Run a request, update the connection status, and retry if the node asks for that. */
+/** Run a request, record whether it failed, and retry if the node asks for that. */
 async function attempt(key, request) {
+  let isAnswered = true;
   try {
     await request();
-    if (isSubscribed) setConnection("live");
+    state.failures.delete(key);
   } catch (error) {
-    const isResponse = error instanceof ApiProblem;
-    if (!isResponse || state.isUnreachable) setConnection("lost");
-    if (isResponse && error.isTemporary) schedule(key, request, 1000 * error.retryAfterS);
-  } finally {
-    state.redraw();
+    isAnswered = error instanceof ApiProblem && error.status < 500;
+    state.failures.set(key, describeFailure(error));
+    if (error.isTemporary) schedule(key, request, 1000 * error.retryAfterS);
   }
+  // Only /network decides whether the node is reachable, so ask it if this result says otherwise.
+  if (key !== "network" && isAnswered === state.isUnreachable) schedule("network", refreshNetwork);
+  state.redraw();
 }
 
 /** Schedule a request after a delay, unless one with the same key is already scheduled. */
@@ -132,18 +128,19 @@ function schedule(key, request, waitMs = COALESCE_MS) {
 }
 
 async function refreshNetwork() {
+  const { confirmed } = state;
   let network;
   try {
     network = await fetchJson("network");
   } catch (error) {
     // A proxy answers with a server error in place of a node that has stopped.
-    state.isUnreachable = !(error instanceof ApiProblem) || error.status >= 500;
+    const isUnanswered = !(error instanceof ApiProblem) || error.status >= 500;
+    if (confirmed === state.confirmed) state.isUnreachable = isUnanswered; // unless a later request succeeded
     throw error;
   }
-  state.isUnreachable = false;
-  setClock(state, network.now);
+  Object.assign(state, { isUnreachable: false, confirmed: readClocks() });
   const isNewEpoch = state.network !== null && state.network.epoch.hash !== network.epoch.hash;
-  state.network = network;
+  setNetwork(state, network);
   selectPair();
   // An overdue pair has no event, and the list of pairs must agree with the banner.
   if (listFaults(network, "price").length > 0) scheduleQuotes();
@@ -166,7 +163,7 @@ async function refreshQuotes() {
     state.quotes = new Map(pairs.map((one) => [one.pair, one]));
     state.quotesProblem = null;
   } catch (error) {
-    if (error instanceof ApiProblem) state.quotesProblem = error.message;
+    state.quotesProblem = describeFailure(error);
     throw error;
   } finally {
     if (askedMs >= quotesAskedMs) state.quotesTimeMs = timeMs;
@@ -246,13 +243,18 @@ function applyView() {
 
 /** Select the view's pair, or the first pair if it is unknown. Reopening the stream reloads it. */
 function selectPair() {
-  const { pairs } = state.network;
+  const { pairs, role } = state.network;
+  if (state.view.pair === "" && role !== "bootstrap") {
+    pinPair(pairs[0]); // a later epoch may have another first pair
+    state.view = readView();
+  }
   const requested = state.view.pair.toUpperCase();
   const pair = pairs.find((one) => one.toUpperCase() === requested) ?? pairs[0] ?? null;
   if (pair === state.pair) return;
   Object.assign(state, { pair, rounds: [], settled: [], prices: [], sources: null, next: null, unproven: 0 });
   state.isPaused = false;
   state.latest = makeLatest();
+  for (const key of ["latest", ...PANELS.keys()]) state.failures.delete(key);
   shownCount = INITIAL_ROWS;
   setText(find("older-problem"), "");
   clearVerdicts(state);
@@ -264,15 +266,48 @@ function refreshAll() {
   attempt("latest", loadLatest);
   attempt("epochs", loadEpochs);
   attempt("network", refreshNetwork);
-  refreshPanels();
+  for (const [key, request] of PANELS) attempt(key, request);
 }
 
-/** Reload the panels that only events keep up to date. */
-function refreshPanels() {
-  attempt("rounds", refreshRounds);
-  attempt("sources", refreshSources);
-  attempt("prices", refreshPrices);
-  attempt("feed", loadFeed);
+/** The requests of the panels that events keep up to date. */
+const PANELS = new Map([
+  ["rounds", refreshRounds],
+  ["sources", refreshSources],
+  ["prices", refreshPrices],
+  ["feed", loadFeed],
+]);
+
+function poll() {
+  polled = readClocks();
+  attempt("network", refreshNetwork);
+  scheduleQuotes(); // other pairs may have new prices while the selected one has no events
+  if (state.pair === null || state.network.role === "bootstrap") return;
+  // Handovers have no event, and the price must also advance if the event stream is refused.
+  attempt("epochs", loadEpochs);
+  attempt("latest", loadLatest);
+  for (const [key, request] of PANELS) {
+    if (state.stream !== "open" || state.failures.has(key)) attempt(key, request);
+  }
+  // A round in which this node receives nothing has no event.
+  if (getNow(state) / 1000 > state.rounds[0]?.round + state.network.interval) schedule("rounds", refreshRounds);
+}
+
+function tick() {
+  if (document.hidden) return;
+  if (measureElapsedMs(polled) >= POLL_MS) poll();
+  state.redraw();
+}
+
+/** A hidden tab gets no updates, so nothing is current until the node has responded again. */
+function onVisibilityChange() {
+  state.confirmed = polled = null;
+  tick();
+  draw(); // a hidden tab has no animation frames, and its title must lose the price
+}
+
+function onTrustChange() {
+  state.signed.clear();
+  onTrustedHashInput(state);
 }
 
 /**
@@ -282,26 +317,29 @@ async function start() {
   await attempt("network", refreshNetwork);
   if (state.network === null) setTimeout(start, RETRY_MS);
   else if (state.network.role === "bootstrap") {
-    isSubscribed = true;
+    state.stream = "open";
     document.body.classList.add("bootstrap");
-    setConnection("live");
   } else {
     attempt("pairs", refreshQuotes);
     const getPath = () => `events?pair=${encodeURIComponent(state.pair)}`;
-    resubscribe = subscribe(getPath, EVENTS, { onOpen, onDisconnect, onEvent });
+    resubscribe = subscribe(getPath, EVENTS, { onOpen, onDisconnect, onPause, onEvent });
   }
 }
 
 function onOpen() {
-  isSubscribed = true;
+  state.stream = "open";
   if (performance.now() - quotesAskedMs > POLL_MS) scheduleQuotes();
   refreshAll();
 }
 
 function onDisconnect() {
-  isSubscribed = false;
-  setConnection("lost");
+  state.stream = "closed";
+  state.redraw();
   attempt("network", refreshNetwork);
+}
+
+function onPause() {
+  state.stream = "opening";
 }
 
 function onEvent(name, data) {
@@ -335,31 +373,20 @@ setUpEvidence(state, changeView);
 find("unloaded").remove();
 start();
 
-setInterval(() => {
-  if (document.hidden) return;
-  attempt("network", refreshNetwork);
-  scheduleQuotes(); // other pairs may have new prices while the selected one has no events
-  if (state.pair === null || state.network.role === "bootstrap") return;
-  // Handovers have no event, and the price must also advance if the event stream is refused.
-  attempt("epochs", loadEpochs);
-  attempt("latest", loadLatest);
-  if (!isSubscribed) refreshPanels();
-}, POLL_MS);
-setInterval(() => {
-  if (!document.hidden) state.redraw();
-}, 500);
+setInterval(tick, 500);
+document.addEventListener("visibilitychange", onVisibilityChange);
 
 find("older").addEventListener("click", () => attempt("older", loadOlderPrices));
 find("verify-all").addEventListener("click", () => verifyAll(state, shownCount));
 find("resume").addEventListener("click", resumePrices);
 find("trusted").addEventListener("input", () => {
   saveTrusted();
-  onTrustedHashInput(state);
+  onTrustChange();
 });
 restoreTrusted();
 onTrustedHashInput(state);
-// Back can revive a page whose field the browser has reset, or whose hash has changed since.
-addEventListener("pageshow", () => restoreTrusted() && onTrustedHashInput(state));
+// Back can revive a page whose field the browser has reset, and another tab can change the hash.
+for (const name of ["pageshow", "storage"]) addEventListener(name, () => restoreTrusted() && onTrustChange());
 addEventListener("popstate", applyView);
 // Move the focus without navigating, which would replace a pair named in the URL's fragment.
 find("skip").addEventListener("click", (event) => {

@@ -3,7 +3,7 @@
 
 import { drawIfChanged, find, make, setText } from "./dom.js";
 import { formatCount } from "./format.js";
-import { isOffline } from "./model.js";
+import { describeOffline, isOffline } from "./model.js";
 import { drawMember, findMember, formatMember } from "./names.js";
 
 /** Above this many members, cells have no room for a count and show only a colour and tooltip. */
@@ -71,7 +71,7 @@ function drawTable(matrix, known, isolated, deaf) {
     const tag = isDeaf
       ? "not receiving"
       : isSilent
-        ? "silent"
+        ? describeOffline(known.get(row.member))
         : known.get(row.member)?.me
           ? "this node"
           : null;
@@ -93,8 +93,10 @@ function drawVerdict(matrix, known, isolated, deaf) {
   const name = (address, noun = "Member") => formatMember(known.get(address), noun);
   const offline = matrix.members.filter((address) => isOffline(known.get(address)));
   const sentences = [];
-  const silent = offline.map((address, at) => name(address, at === 0 ? "Member" : "member"));
-  if (silent.length > 0) sentences.push(`${listNames(silent)} ${silent.length > 1 ? "are" : "is"} silent.`);
+  for (const [word, addresses] of Map.groupBy(offline, (address) => describeOffline(known.get(address)))) {
+    const names = addresses.map((address, at) => name(address, at === 0 ? "Member" : "member"));
+    sentences.push(`${listNames(names)} ${names.length > 1 ? "are" : "is"} ${word}.`);
+  }
   const onlineOnly = (list) => list.filter((address) => !offline.includes(address));
   for (const address of onlineOnly(isolated))
     sentences.push(`${name(address)} is isolated: most members receive nothing from it.`);

@@ -2,7 +2,7 @@
 
 import { drawIfChanged, find, make, makeCell, makeTable, setText } from "./dom.js";
 import { formatAgo, formatOffset, formatPrice } from "./format.js";
-import { computeLastSeenAgeMs, getNow, analyzeRound } from "./model.js";
+import { computeLastSeenAgeMs, getNow, isOffline, analyzeRound } from "./model.js";
 import { drawMember } from "./names.js";
 
 /** A heartbeat can take two seconds to arrive, so a smaller offset does not indicate clock skew. */
@@ -15,9 +15,10 @@ export function drawMembers(state) {
   const { network } = state;
   if (network === null) return;
   const { members, quorum, connections } = network;
+  const alive = members.filter((member) => !isOffline(member)).length;
   setText(
     find("members-aside"),
-    `${quorum.alive === null ? "" : `${quorum.alive} of ${members.length} alive, `}${quorum.needed} required, ${connections.members} connected to this node`,
+    `${quorum.alive === null ? "" : `${alive} of ${members.length} alive, `}${quorum.needed} required, ${connections.members} connected to this node`,
   );
   const now = getNow(state);
   const round = state.rounds.find((one) => one.observed.length > 0);
@@ -25,14 +26,19 @@ export function drawMembers(state) {
   const shown = members.map((member) =>
     describe(member, byMember.get(member.address), network, now),
   );
-  const columns = network.role === "bootstrap" ? BOOTSTRAP_COLUMNS : COLUMNS;
+  const columns = listColumns(network);
   drawIfChanged(find("members"), shown, () => [
     makeTable(
       "Members",
       columns,
-      shown.map((member) => drawRow(member, columns.length)),
+      shown.map((member) => drawRow(member, columns)),
     ),
   ]);
+}
+
+function listColumns({ role, members }) {
+  if (role === "bootstrap") return BOOTSTRAP_COLUMNS;
+  return COLUMNS.filter((name) => name !== "Peers" || members.length > 1);
 }
 
 function describe(member, observation, network, now) {
@@ -49,7 +55,7 @@ function describe(member, observation, network, now) {
     isPriceOutlier: observation?.isOutlier === true,
     clock: member.me || offsetMs === null || offsetMs === undefined ? "–" : formatOffset(offsetMs),
     isClockSkewed: Math.abs(offsetMs ?? 0) > CLOCK_SKEW_MS,
-    peers: member.peers ? `${member.peers.length} of ${network.members.length - 1}` : "–",
+    peers: member.peers && !isOffline(member) ? `${member.peers.length} of ${network.members.length - 1}` : "–",
     hasTooFewPeers: member.peers
       ? member.peers.length < Math.min(network.quorum.needed - 1, network.members.length - 1)
       : false,
@@ -58,7 +64,7 @@ function describe(member, observation, network, now) {
   };
 }
 
-function drawRow(member, count) {
+function drawRow(member, columns) {
   const [identity, state, observed, clock, peers, lastSeen, version] = COLUMNS;
   const cells = [
     makeCell(
@@ -89,6 +95,6 @@ function drawRow(member, count) {
   return make(
     "tr",
     { role: "row", "data-state": member.state, "data-member": member.index },
-    ...cells.slice(0, count),
+    ...cells.filter((cell) => columns.includes(cell.dataset.label)),
   );
 }

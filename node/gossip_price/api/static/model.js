@@ -30,8 +30,10 @@ export function makeState(view) {
     sources: null, // this node's latest source results for the pair
     next: null, // pagination cursor for older prices
     unproven: 0, // number of invalid database rows that the node omitted from the latest page
-    connection: "connecting", // then "live" or "lost"
+    stream: "opening", // then "open" or "closed"; a bootstrap node needs none, which counts as open
     isUnreachable: false, // whether the node did not answer the latest /network request
+    confirmed: null, // the local clocks at the latest /network response; see freshness.js
+    failures: new Map(), // request key → why its latest attempt failed
     clock: null, // the node's latest timestamp, and the local monotonic time at which it arrived
     verdicts: new Map(), // price id → verification result, with the `json` that was verified
     hasSummary: false, // whether the user has asked to verify all rows
@@ -39,7 +41,7 @@ export function makeState(view) {
 }
 
 /** Return the headline's initial state for a pair. See latest.js, and current.js for `verdict`. */
-export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false, problem: null, askedMs: 0 });
+export const makeLatest = () => ({ price: null, verdict: null, hasLoaded: false, askedMs: 0 });
 
 /**
  * Return a pair's newest price for panels that show no verdict, or null.
@@ -64,8 +66,18 @@ export function getNow(state) {
   return state.clock.wallMs + (performance.now() - state.clock.atMs);
 }
 
-/** Whether the page gets no updates. Without the event stream alone, it still polls the node. */
-export const isOutdated = ({ connection, isUnreachable }) => connection === "lost" && isUnreachable;
+/** Take a /network response. A member's `state` then includes what the node knows before heartbeats do. */
+export function setNetwork(state, network) {
+  setClock(state, network.now);
+  const missing = new Set(network.faults.flatMap((fault) => fault.missing ?? []));
+  for (const member of network.members) {
+    if (isOffline(member)) continue;
+    if (member.disconnected) member.state = "disconnected";
+    // With long rounds, a member can be back well before the next one shows it.
+    else if (missing.has(member.address) && member.silentMs > 1000 * network.interval) member.state = "missing";
+  }
+  state.network = network;
+}
 
 /** Merge a /rounds response into the state. Late responses for another pair are ignored. */
 export function setRounds(state, response) {
@@ -225,27 +237,6 @@ export function findJump({ network }, price, before) {
   return Math.abs(ratio) > (network?.jumpRatio ?? Infinity) ? ratio : null;
 }
 
-/**
- * Whether the selected pair's newest proven price was overdue at the last request for a newer one.
- *
- * A hidden tab sends no requests. The node's limit includes the time to settle.
- */
-export function isProvenOverdue(state, { report }) {
-  const { overdueAge, settle } = state.network;
-  return state.latest.askedMs / 1000 - report.round > overdueAge - settle;
-}
-
-/**
- * Whether a pair's price from `timeMs` is stale.
- *
- * The list of pairs is judged by the time of its request, because newer prices may have settled since.
- */
-export function isPriceStale(state, pair, timeMs) {
-  const { latest, network, quotesTimeMs } = state;
-  if (pair === state.pair && ["old", "late"].includes(latest.verdict?.kind)) return true;
-  return timeMs !== null && quotesTimeMs - timeMs > 1000 * network.overdueAge;
-}
-
 /** Return the selected pair's proven and settled prices as {price, time}, newest first. */
 export function listRecentPrices({ rounds, settled }) {
   const unsettled = rounds
@@ -254,8 +245,10 @@ export function listRecentPrices({ rounds, settled }) {
   return [...unsettled.filter(({ price }) => price), ...settled];
 }
 
-/** Whether a member has stopped sending heartbeats or has never been seen by this node. */
-export const isOffline = (member) => member?.state === "silent" || member?.state === "never";
+export const isOffline = (member) => ["silent", "never", "disconnected", "missing"].includes(member?.state);
+
+/** Return the word for an offline member. */
+export const describeOffline = ({ state }) => (state === "never" ? "silent" : state);
 
 /** Return the milliseconds since this node last saw a member, or null if it never has. */
 export function computeLastSeenAgeMs(member, nowMs) {

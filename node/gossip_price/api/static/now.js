@@ -2,8 +2,10 @@
 
 import { drawIfChanged, find, make, makeIcon, makeJump, setText } from "./dom.js";
 import { formatPlural, formatPrice, formatRatio, formatDuration } from "./format.js";
-import { findJump, findLeadingReport, getNow, isOffline, analyzeRound } from "./model.js";
+import { isUnpriced } from "./freshness.js";
+import { describeOffline, findJump, findLeadingReport, getNow, isOffline, analyzeRound } from "./model.js";
 import { drawMember, formatMember } from "./names.js";
+import { describeOwnFailure } from "./outage.js";
 import { setRoundLink } from "./view.js";
 
 const PREVIOUS_ROUNDS = 4;
@@ -34,12 +36,14 @@ function drawCurrent(state, round, now) {
   const leading = findLeadingReport(round);
   const analysis = analyzeRound(state, round);
   setRoundLink(find("now-time"), state, 1000 * round.round, " UTC");
-  setText(find("now-stage"), describe(state, round, leading));
-  find("now-stage").dataset.state = getPairState(round, leading);
+  const hasNoPrice = isUnpriced(state, round);
+  setText(find("now-stage"), hasNoPrice ? `No ${state.pair} price${explainUnpriced(round)}` : describe(state, round, leading));
+  setText(find("now-cause"), hasNoPrice ? (describeOwnFailure(state) ?? "") : "");
+  find("now-stage").dataset.state = getPairState(state, round);
   drawMeter(find("now-meter"), state, round, leading, now);
   const members = state.network?.members ?? [];
   drawMedian(round, analysis, members);
-  const signers = leading?.signers ?? [];
+  const signers = hasNoPrice ? [] : (leading?.signers ?? []); // a report can have only other pairs
   drawIfChanged(
     find("now-chips"),
     [round.round, members.map((one) => [one.address, one.name, one.state]), signers, [...analysis.byMember]],
@@ -55,7 +59,8 @@ function clearCurrent(state, now) {
   if (intervalMs) setRoundLink(find("now-time"), state, now - (now % intervalMs), " UTC");
   setText(find("now-stage"), "Waiting for the first round");
   find("now-stage").dataset.state = "";
-  drawMeter(find("now-meter"), null, { state: "" }, null, null);
+  setText(find("now-cause"), "");
+  setMeter(find("now-meter"), "", 0, "");
   find("now-scale").hidden = true;
   for (const id of ["now-median", "now-chips"]) drawIfChanged(find(id), null, () => []);
 }
@@ -97,14 +102,13 @@ function drawMedian(round, { median, byMember }, members) {
 
 function drawChip(member, signers, observation) {
   const signed = signers.includes(member.address);
-  const text =
-    signed ? "signed" : isOffline(member) ? "silent" : observation ? "observed" : "waiting";
-  const priceText = describeObservation(observation);
+  const [style, text] = describeChip(member, signed, observation);
+  const priceText = describeObservation(observation, signed);
   return make(
     "div",
     {
-      class: `chip ${text} ${observation?.isOutlier ? "off" : ""}`,
-      title: `${formatMember(member, "Member")}: ${text}${observation ? `, observed ${observation.price ?? "no price"}` : ""}${observation?.isOutlier ? " (outlier)" : ""}`,
+      class: `chip ${style} ${observation?.isOutlier ? "off" : ""}`,
+      title: `${formatMember(member, "Member")}: ${text}${observation?.price ? `, observed ${observation.price}` : ""}${observation?.isOutlier ? " (outlier)" : ""}`,
     },
     drawMember(member, `Member ${member.index}`),
     make("span", { class: "dot" }, signed ? makeIcon("yes") : null),
@@ -113,24 +117,28 @@ function drawChip(member, signers, observation) {
   );
 }
 
-function describeObservation(observation) {
+/** Return a chip's style and text. */
+function describeChip(member, signed, observation) {
+  if (signed) return ["signed", "signed"];
+  if (isOffline(member)) return ["silent", describeOffline(member)];
+  if (!observation) return ["waiting", "waiting"];
+  return observation.price === null ? ["unpriced", "no price"] : ["observed", "observed"];
+}
+
+function describeObservation(observation, signed) {
   if (!observation) return "";
-  if (observation.price === null) return "no price";
+  if (observation.price === null) return signed ? "no price" : "";
   return observation.isOutlier
     ? `${formatPrice(observation.price)} ${formatRatio(observation.ratio)}`
     : formatPrice(observation.price);
 }
 
-/** Whether a quorum signed a report that lacks the selected pair. */
-const isUnpriced = (round, leading) => leading?.price === null && ["proven", "settled", "stored"].includes(round.state);
+const getPairState = (state, round) => (isUnpriced(state, round) ? "lost" : round.state);
 
-const getPairState = (round, leading) => (isUnpriced(round, leading) ? "lost" : round.state);
-
-/** Return a one-line status for the current round. */
-function describe({ network, pair }, round, leading) {
+/** Return a one-line status for the current round, which has a price or may still get one. */
+function describe({ network }, round, leading) {
   const members = network.members.length;
   const count = `${leading?.signers.length ?? 0} of ${members}`;
-  if (isUnpriced(round, leading)) return `No ${pair} price: ${explainUnpriced(round)}`;
   switch (round.state) {
     case "observing":
       return round.observed.length === 0
@@ -144,52 +152,50 @@ function describe({ network, pair }, round, leading) {
       return `Settled, signed by ${count}`;
     case "stored":
       return `Stored, signed by ${count}`;
-    case "lost":
-      if (round.reason === "no_price") return `No price: ${explainUnpriced(round)}`;
-      return round.reason
-        ? `No price: ${REASONS[round.reason] ?? round.reason}`
-        : "No price in this round";
     default:
       return round.state;
   }
 }
 
-/** Explain why the round's report has no price for the selected pair. */
-function explainUnpriced({ observed, needed }) {
+/** Return why a round has no price for the selected pair, after a colon, or "" if that is unknown. */
+function explainUnpriced({ state, reason, observed, needed }) {
+  if (reason && reason !== "no_price") return `: ${REASONS[reason] ?? reason}`;
   const count = observed.filter(({ price }) => price !== null).length;
-  return count < needed ? `${count} of ${formatPlural(needed, "required observation")}` : "observations disagree";
+  if (count === 0 && observed.length > 0) return ": no member observed one";
+  if (count < needed) return `: ${count} of ${formatPlural(needed, "required observation")}`;
+  return state === "lost" && !reason ? "" : ": observations disagree";
 }
 
 /** Return a short status for a previous round. */
-function describeBriefly({ network }, round, leading) {
-  if (isUnpriced(round, leading)) return `no price: ${explainUnpriced(round)}`;
-  const labels = { signing: "not proven", proven: "settling", observing: "no report", lost: "no price" };
-  const state = labels[round.state] ?? round.state;
-  return leading
-    ? `${state}, ${leading.signers.length} of ${network?.members.length ?? "?"}`
-    : state;
+function describeBriefly(state, round, leading) {
+  if (isUnpriced(state, round)) return `no price${explainUnpriced(round)}`;
+  const label = { signing: "not proven", proven: "settling", observing: "no report" }[round.state] ?? round.state;
+  return leading ? `${label}, ${leading.signers.length} of ${state.network.members.length}` : label;
 }
 
 /** Draw the progress bar: signatures towards the quorum, then the time left until settlement. */
 function drawMeter(meter, state, round, leading, now) {
-  const bar = meter.firstElementChild;
   let fraction = 0;
   let text = "";
-  if (round.state === "signing" && leading) {
+  const pairState = getPairState(state, round);
+  if (pairState === "signing" && leading) {
     fraction = leading.signers.length / Math.max(1, round.needed ?? 1);
-  } else if (round.state === "proven") {
+  } else if (pairState === "proven") {
     const leftMs = leading?.settlesAt ? Date.parse(leading.settlesAt) - now : null;
     if (leftMs === null) fraction = 1;
     else {
       fraction = Math.min(1, Math.max(0, leftMs / (1000 * (state.network?.settle || 1))));
       text = leftMs > 0 ? `settles in ${formatDuration(leftMs)}` : "settling";
     }
-  } else if (round.state === "settled" || round.state === "stored") {
+  } else if (pairState === "settled" || pairState === "stored") {
     fraction = 1;
   }
-  meter.dataset.state = getPairState(round, leading);
-  meter.dataset.label = text;
-  bar.style.width = `${(100 * Math.min(1, fraction)).toFixed(1)}%`;
+  setMeter(meter, pairState, fraction, text);
+}
+
+function setMeter(meter, state, fraction, label) {
+  Object.assign(meter.dataset, { state, label });
+  meter.firstElementChild.style.width = `${(100 * Math.min(1, fraction)).toFixed(1)}%`;
 }
 
 /** Existing lanes are reused, so that their links keep keyboard focus. */
@@ -203,7 +209,7 @@ function drawPreviousRounds(state, rounds, now) {
     const [link, status, price, meter] = lane.children;
     const leading = findLeadingReport(round);
     const jump = findJump(state, prices[at], prices.slice(at + 1).find(Boolean));
-    lane.dataset.state = getPairState(round, leading);
+    lane.dataset.state = getPairState(state, round);
     setRoundLink(link, state, 1000 * round.round);
     setText(status, describeBriefly(state, round, leading));
     drawIfChanged(price, [prices[at], jump], () => (prices[at] ? [formatPrice(prices[at]), makeJump(jump) ?? ""] : []));

@@ -42,15 +42,21 @@ export function describePair(state, pair) {
   };
 }
 
+/** Remove what a search ignores: "btc usd", "BTC/USD" and "btcusd" all find BTC-USD. */
+const normalize = (text) => text.toUpperCase().replace(/[-/\s]/g, "");
+
+/** Return the listed pair that a search names, or else the first that starts with it, or the first. */
+export function findBestMatch(listed, search) {
+  const wanted = normalize(search);
+  const starting = listed.filter((pair) => normalize(pair).startsWith(wanted));
+  return starting.find((pair) => normalize(pair) === wanted) ?? starting[0] ?? listed[0];
+}
+
 /** Return the pairs that match the view's search, in its sort order or else the epoch's order. */
 export function listPairs(state) {
   const { q, sort } = state.view;
-  // "btc usd", "BTC/USD" and "btcusd" all find BTC-USD.
-  const words = q.toUpperCase().replace(/[-/]/g, "").split(/\s+/);
-  const found = state.network.pairs.filter((pair) => {
-    const name = pair.toUpperCase().replace("-", "");
-    return words.every((word) => name.includes(word));
-  });
+  const words = q.split(/\s+/).map(normalize);
+  const found = state.network.pairs.filter((pair) => words.every((word) => normalize(pair).includes(word)));
   if (sort === "") return found;
   const { read } = ORDERS.get(sort.replace(/^-/, ""));
   const sign = sort.startsWith("-") ? -1 : 1;

@@ -3,8 +3,9 @@
 
 import { find, make, setText } from "./dom.js";
 import { formatConfidence, formatDuration, formatRatio, formatShortPrice } from "./format.js";
-import { getNow, isPriceStale } from "./model.js";
-import { describePair, listPairs, ORDERS } from "./pair-list.js";
+import { isPriceStale } from "./freshness.js";
+import { getNow } from "./model.js";
+import { describePair, findBestMatch, listPairs, ORDERS } from "./pair-list.js";
 import { formatViewUrl } from "./view.js";
 
 /** Rows drawn above and below the visible ones, so that scrolling shows no empty space. */
@@ -32,7 +33,7 @@ export function setUpPairs(state, changeView) {
     event.preventDefault();
     drawPairs(state); // the latest keystroke may not have been drawn yet
     if (listed.length === 0) return;
-    if (event.key === "Enter") changeView({ pair: listed[0] });
+    if (event.key === "Enter") changeView({ pair: findBestMatch(listed, search.value) });
     else focusRow(state, 0);
   });
   body.addEventListener("click", (event) => {
@@ -180,6 +181,7 @@ function updateRow(state, row, index) {
   row.shown = shown;
   row.style.setProperty("--index", index);
   row.ariaRowIndex = index + 2;
+  row.toggleAttribute("data-stale", isStale);
   const [head, priceCell, confidenceCell, changeCell, ageCell, sourcesCell] = row.cells;
   Object.assign(head.firstElementChild, {
     href: formatViewUrl({ ...state.view, pair }),
@@ -194,7 +196,7 @@ function updateRow(state, row, index) {
   if (confidence === null) setCell(confidenceCell, UNKNOWN, "minor absent");
   else setCell(confidenceCell, `±${formatConfidence(confidence)}`, "minor");
   const percent = change === null ? UNKNOWN : formatRatio(change);
-  const direction = { "+": "up", "−": "down" }[percent[0]] ?? "minor";
+  const direction = isStale ? "minor" : ({ "+": "up", "−": "down" }[percent[0]] ?? "minor");
   if (otherPeriodMs === null) setCell(changeCell, percent, direction);
   else setCell(changeCell, `${percent}*`, direction, `Change over ${formatDuration(otherPeriodMs)}`);
   setCell(ageCell, age, isStale ? "stale" : "minor", isStale ? "Stale price" : "");

@@ -3,36 +3,19 @@
 // Verifying pauses the table, so that new prices neither join checked rows nor push a proof away.
 
 import { drawBand } from "./band.js";
-import { importWithRetry } from "./connection.js";
 import { find, make, makeCell, makeIcon, makeJump, makeTable, setText } from "./dom.js";
 import { formatPlural, formatPrice, formatTime, shorten } from "./format.js";
+import { findOutageStart } from "./freshness.js";
 import { findJump, findRoundBetween, getNow, getVerdict } from "./model.js";
 import { findMember } from "./names.js";
-import { hasEpoch, lacksTrusted, OBSTACLES, readTrusted, refreshEpochs } from "./trust.js";
+import { checkPrice, describeOutcome, describeTotals, drawDetails, NOT_CHECKED } from "./price-check.js";
+import { readTrusted } from "./trust.js";
 import { setRoundLink } from "./view.js";
 
 const COLUMNS = ["Round", "Price", "Signatures", "State", "ID", "Proof"];
 export const INITIAL_ROWS = 12;
-/** The reason given when verification could not run. The price may still be valid. */
-const NOT_CHECKED = "not_checked";
-
-/** The display of each result. `good` is "null" if the price is neither proven nor disproven. */
-const OUTCOMES = {
-  proven: { label: "Proven", title: "Proven in your browser", icon: "yes", good: "true" },
-  unproven: { label: "Not proven", title: "NOT PROVEN", icon: "no", good: "false" },
-  undecided: { label: "Undecided", title: "Undecided", icon: "unknown", good: "null" },
-  unchecked: { label: "Not checked", title: "Not checked", icon: "unknown", good: "null" },
-};
-
-function describeOutcome({ proven, reason, isUndecided }) {
-  if (proven) return OUTCOMES.proven;
-  if (reason === NOT_CHECKED) return OUTCOMES.unchecked;
-  return isUndecided ? OUTCOMES.undecided : OUTCOMES.unproven;
-}
 
 let body = null;
-/** See proof.js. Null until the first verification. */
-let proof = null;
 
 /** Validate the trusted hash field and discard the results that relied on its previous value. */
 export function onTrustedHashInput(state) {
@@ -57,7 +40,8 @@ export function drawPrices(state, count) {
     body = table.tBodies[0];
   }
   const kept = new Map([...body.children].map((row) => [row.dataset.key, row]));
-  const wanted = [];
+  const outageStart = findOutageStart(state);
+  const wanted = outageStart === null ? [] : [drawGap(state, outageStart, null, kept)];
   const shown = state.prices.slice(0, count);
   for (const [at, price] of shown.entries()) {
     const jump = findJump(state, price.price, state.prices[at + 1]?.price);
@@ -79,16 +63,17 @@ export function drawPrices(state, count) {
   drawSummary(state, shown);
 }
 
-/** Return the row for the rounds from `first` until before `end`. Other nodes may have their prices. */
+/** Return the row for the rounds from `first` until before `end`, or until now. Other nodes may have their prices. */
 function drawGap(state, first, end, kept) {
   const key = `gap ${state.pair} ${first} ${end}`;
   if (kept.has(key)) return kept.get(key);
   const link = make("a");
   setRoundLink(link, state, 1000 * first);
-  const text = `This node has no price from this round until ${formatTime(1000 * end, getNow(state))}.`;
+  const format = (round) => formatTime(1000 * round, getNow(state));
+  const text = end === null ? `No price since ${format(first)} UTC.` : `This node has no price from this round until ${format(end)}.`;
   return make(
     "tr",
-    { role: "row", class: "gap-row", "data-key": key },
+    { role: "row", class: end === null ? "gap-row ongoing" : "gap-row", "data-key": key },
     makeCell(COLUMNS[0], link, { class: "number when" }),
     make("td", { role: "cell", colspan: COLUMNS.length - 1 }, text),
   );
@@ -98,7 +83,7 @@ function drawProofIfChanged(before, verdict, network) {
   const names = verdict.signers?.map((address) => findMember(network, address).name);
   const text = JSON.stringify([verdict, names]);
   if (before && before.shown === text) return before;
-  const row = drawProof(verdict, names);
+  const row = drawProof(verdict, network);
   row.dataset.key = `proof ${verdict.id}`;
   row.shown = text;
   return row;
@@ -174,24 +159,6 @@ async function checkDisplayedPrice(state, id) {
   }
 }
 
-async function checkPrice(state, price) {
-  const skip = (detail) => ({ proven: false, reason: NOT_CHECKED, detail });
-  try {
-    proof = await importWithRetry(() => import("./proof.js"));
-  } catch {
-    return skip(OBSTACLES.verifier);
-  }
-  const trusted = readTrusted();
-  if (trusted === null) return skip(OBSTACLES.hash);
-  try {
-    if (trusted.length > 0 && !hasEpoch(state, price.report.epoch)) await refreshEpochs(state);
-  } catch (error) {
-    return skip(OBSTACLES.epochs(error.message));
-  }
-  if (lacksTrusted(state, trusted)) return skip(OBSTACLES.epochs(state.epochsProblem));
-  return proof.verifySettled(price, trusted, state.epochs);
-}
-
 /** Verify all displayed prices in small batches, so that the page stays responsive. */
 export async function verifyAll(state, count) {
   clearVerdicts(state);
@@ -232,12 +199,12 @@ function describeRows(state, shown) {
   const skipped = verdicts.find(({ reason }) => reason === NOT_CHECKED);
   if (skipped) return [`Verification could not run: ${skipped.detail}.`, null];
   if (verdicts.length < shown.length) return [`Checked ${verdicts.length} of ${formatPlural(shown.length, "price")}.`, null];
-  return proof.describeTotals(verdicts);
+  return describeTotals(verdicts);
 }
 
-function drawProof(verdict, names) {
+function drawProof(verdict, network) {
   const { title, icon, good } = describeOutcome(verdict);
-  const details = verdict.reason === NOT_CHECKED ? [make("p", {}, `${verdict.detail}.`)] : proof.drawDetails(verdict, names);
+  const details = drawDetails(verdict, network);
   const attributes = { role: "cell", colspan: COLUMNS.length, class: "proof", "data-good": good };
   const cell = make("td", attributes, make("p", { class: "outcome" }, makeIcon(icon), title), ...details);
   return make("tr", { role: "row", class: "proof-row" }, cell);

@@ -25,21 +25,21 @@ export function readTrusted() {
   return hashes.every((one) => HASH.test(one)) ? hashes : null;
 }
 
-/** Keep the field's text for this tab. Without it, a reload would accept a price that it refused. */
+/** Keep the field's text, or a reload or a new tab would accept a price that this page refused. */
 export function saveTrusted() {
   try {
-    sessionStorage.setItem(STORAGE_KEY, find("trusted").value);
+    localStorage.setItem(STORAGE_KEY, find("trusted").value);
   } catch {
     // Storage is unavailable, so the hash lasts only until the page is reloaded.
   }
 }
 
-/** Fill the field with the text that this tab has saved. Returns whether that changed it. */
+/** Fill the field with the saved text. Returns whether that changed it. */
 export function restoreTrusted() {
   const field = find("trusted");
   const before = field.value;
   try {
-    field.value = sessionStorage.getItem(STORAGE_KEY) ?? before;
+    field.value = localStorage.getItem(STORAGE_KEY) ?? before;
   } catch {
     // Storage is unavailable.
   }

@@ -13,25 +13,17 @@ const DEFAULTS = { pair: "", round: "", range: "1h", q: "", sort: "" };
 /** Format a time as the view's `round`, in RFC 3339. An invalid time chooses no round. */
 export const formatRound = (ms) => new Date(ms).toJSON()?.replace(".000", "") ?? "";
 
-/** Return the view that the URL describes. The URL is untrusted, so `pair` may not exist. */
+/** Return the view that the URL describes. The URL is untrusted, so `pair` and `round` may be invalid. */
 export function readView() {
   const query = new URLSearchParams(location.search);
   const read = (name) => (query.get(name) ?? "").slice(0, TEXT_MAX);
   return {
     pair: readPairFragment() ?? read("pair"),
-    round: parseRound(read("round")),
+    round: read("round"),
     range: RANGES.has(read("range")) ? read("range") : DEFAULTS.range,
     q: read("q"),
     sort: ORDERS.has(read("sort").replace(/^-/, "")) ? read("sort") : DEFAULTS.sort,
   };
-}
-
-/** Return the view's `round` for a time in the URL's query, or "" if it is not one. */
-function parseRound(text) {
-  // A query decodes an unescaped plus sign as a space.
-  const time = text.replace(/ (?=\d\d:\d\d$)/, "+");
-  // A time without a zone would depend on the browser's.
-  return /T.*(Z|[+-]\d\d:\d\d)$/.test(time) ? formatRound(Date.parse(time)) : "";
 }
 
 /** Return the pair of a link such as /#BTC-USD, or null if the fragment is not a pair. */
@@ -62,6 +54,11 @@ export function setRoundLink(link, state, ms, suffix = "") {
   link.href = formatViewUrl({ ...DEFAULTS, pair: state.pair, round });
   link.title = "Explain this round";
   setText(link, formatTime(ms, getNow(state)) + suffix);
+}
+
+/** Name the pair in the URL without adding a history entry. */
+export function pinPair(pair) {
+  history.replaceState(history.state, "", formatViewUrl({ ...readView(), pair }));
 }
 
 /** Apply `change` to the view in the URL. Consecutive edits of the search share a history entry. */

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from urllib.parse import quote
 
 import msgspec
 import pytest
@@ -89,12 +90,22 @@ async def test_chosen_round_shows_its_evidence_or_why_there_is_none(
     await expect(link).to_be_focused()
 
 
-async def test_link_may_have_an_unescaped_offset(
+async def test_link_to_an_old_round_verifies_its_price_without_evidence(
     node: FakeNode, open_page: OpenPage, expected_errors: list[str]
 ) -> None:
     expected_errors.append("404")
-    page = await open_page(node.url + "?round=2027-01-16T18:19:30+01:00")
-    await expect_text(page, "#evidence-title", "ETH-USD at 17:19:30 UTC")
+    page = await open_page(node.url + "?round=2027-01-16 18:05:07+01")
+    await expect_text(page, "#evidence-title", "ETH-USD at 17:05:00 UTC")
+    await expect_text(page, "#round-proof summary", "Proven in your browser")
+    await page.locator("#round-proof summary").click()
+    await expect_text(page, "#round-proof", node.prices[-21]["id"])
+    await expect_no_overflow(page)
+    node.prices[-20]["price"] += "1"
+    await page.locator("#round-older").click()
+    await expect_text(page, "#round-proof", "NOT PROVEN")
+
+    await page.goto(f"{node.url}?round={quote(MARKUP)}")
+    await expect_text(page, "#notices", f"Unreadable time. Cannot open the round “{MARKUP}”")
 
 
 async def test_members_have_the_names_and_addresses_of_the_rounds_own_epoch(

@@ -245,27 +245,6 @@ async def test_every_pair_is_overdue_by_the_nodes_limit(
     await expect(page.locator("#pairs tr:has(.stale) th")).to_have_text(["ETH-USD", "BTC-USD"])
 
 
-async def test_price_is_not_overdue_until_the_page_has_asked_for_a_newer_one(
-    node: FakeNode, open_page: OpenPage
-) -> None:
-    node.overdue_age_s = SETTLE_S + 55
-    page = await open_page(node.url)
-    await expect_price(page, node.proven[0])
-
-    # As after a time in the background, the clocks have moved on and no response has arrived yet.
-    await page.route("**/api/**", lambda _route: None)
-    await page.evaluate(
-        """() => {
-      const now = performance.now.bind(performance);
-      performance.now = () => now() + 42_000;
-      clockOffsetMs += 42_000;
-    }"""
-    )
-    await expect_text(page, "#price-facts", "1 min")
-    assert "Verified" in await page.locator(VERDICT).inner_text()
-    await page.unroute_all(behavior="ignoreErrors")
-
-
 @pytest.mark.parametrize("is_trusted", [False, True], ids=["node's list", "trusted hash"])
 async def test_epoch_change_raises_no_alarm_but_retired_keys_do(
     node: FakeNode, open_page: OpenPage, is_trusted: bool
@@ -307,7 +286,7 @@ async def test_outages_do_not_look_like_forgeries(
     node.responses = dict.fromkeys(("latest", "epochs"), make_problem(503, MARKUP, "1"))
     page = await open_page(node.url)
     await expect_text(page, "#price", "Price unavailable")
-    await expect_text(page, "#price-facts", MARKUP)
+    await expect_text(page, "#headline .outdated-label", MARKUP)
     del node.responses["latest"]
     await announce(node, page)
     await expect_price(page, node.proven[0])

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
-from playwright.async_api import expect
+from playwright.async_api import Route, expect
 
 from page.checks import expect_text
 from page.chromium import OpenPage
@@ -13,6 +15,10 @@ from support.api.fake_node import FakeNode
 pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
 PHONE = {"width": 360, "height": 740}
+SET_HIDDEN = """(value) => {
+  Object.defineProperty(document, "hidden", { value, configurable: true });
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
 
 
 async def test_every_panel_is_out_of_date_while_the_node_is_down(
@@ -88,3 +94,28 @@ async def test_says_so_if_a_script_fails_to_load(
     await page.reload()
     await expect_text(page, "#link", "Live")
     await expect(notice).to_have_count(0)
+
+
+async def test_hidden_tab_is_out_of_date_until_the_node_responds(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    node.silence(3)
+    page = await open_page(node.url)
+    await expect_text(page, "#newest-verdict", "Verified")
+    await page.evaluate(SET_HIDDEN, True)
+    await expect(page).to_have_title("ETH-USD · gossip-price")
+    released = asyncio.Event()
+
+    async def hold(route: Route) -> None:
+        await released.wait()
+        await route.continue_()
+
+    await page.route("**/api/v1/network", hold)
+    await page.evaluate(SET_HIDDEN, False)
+    assert "Out of date" in await page.locator("#newest-verdict").inner_text()
+    assert await page.locator("#link").inner_text() == "Connecting…"
+    assert await page.locator("#notices > *").count() == 0
+    released.set()
+    await expect_text(page, "#link", "Live")
+    await expect_text(page, "#notices", "is silent")
+    await page.unroute_all(behavior="ignoreErrors")

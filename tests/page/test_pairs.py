@@ -126,7 +126,7 @@ async def test_url_keeps_the_view_behind_a_path_prefix(node: FakeNode, open_page
         await expect_text(page, "#price", "No price yet")
         await expect_text(page, "#now-stage", "Waiting for the first round")
         await page.get_by_role("button", name="last month").click()
-        await expect(page).to_have_url(url + "?q=btc&pair=BTC-USD&range=1M")
+        await expect(page).to_have_url(url + "?pair=BTC-USD&q=btc&range=1M")
         await page.reload()
         await expect_view(page, "BTC-USD", "1M", "btc")
         await expect(page.locator("#chart canvas")).to_be_visible()
@@ -188,3 +188,18 @@ async def test_late_prices_keep_the_focused_row_in_view(
     released.set()
     await expect(page.locator("#pairs tr:focus-within td").first).to_contain_text(re.compile(r"\d"))
     await expect(page.locator(":focus")).to_be_in_viewport(ratio=1)
+
+
+async def test_link_keeps_its_pair_and_search_prefers_the_exact_one(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page(node.url)
+    await expect(page).to_have_url(node.url + "?pair=ETH-USD")
+    node.pairs = ["AAVE-USD", "CBETH-USD", "ETH-USD"]
+    node.emit("network", {})
+    await expect(page.locator(NAMES)).to_have_text(node.pairs)
+    await expect(page.locator(SELECTED)).to_have_text("ETH-USD")
+    for pair in ("AAVE-USD", "ETH-USD"):
+        await page.get_by_label("Search pairs").fill(pair)
+        await page.keyboard.press("Enter")
+        await expect(page.locator(SELECTED)).to_have_text(pair)

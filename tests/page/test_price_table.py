@@ -106,7 +106,7 @@ async def test_one_row_stands_for_each_period_without_a_price(
     assert found == [None, 700, None, 595]
 
 
-async def test_trusted_hash_lasts_for_the_tab(node: FakeNode, open_page: OpenPage) -> None:
+async def test_trusted_hash_applies_to_every_tab(node: FakeNode, open_page: OpenPage) -> None:
     page = await open_page(node.url)
     await page.locator("#trusted").fill("0x" + "ab" * 32)
     await page.reload()
@@ -114,6 +114,67 @@ async def test_trusted_hash_lasts_for_the_tab(node: FakeNode, open_page: OpenPag
     await page.goto("about:blank")
     await page.go_back()
     await expect_text(page, "#newest-verdict", "Refused (epoch_untrusted)")
+    other = await page.context.new_page()
+    await other.goto(node.url)
+    await expect_text(other, "#newest-verdict", "Refused (epoch_untrusted)")
     await page.locator("#trusted").clear()
+    await expect_text(other, "#newest-verdict", "Verified")
     await page.reload()
     await expect_text(page, "#newest-verdict", "Verified")
+
+
+async def test_refusal_does_not_make_an_earlier_price_stale(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page(node.url)
+    await expect_text(page, "#newest-verdict", "Verified")
+    await page.locator("#trusted").fill("0x" + "ab" * 32)
+    node.overdue_age_s = 10
+    node.simulated = True
+    async with page.expect_request_finished(lambda one: "/pairs" in one.url):
+        node.emit("gap", {})
+        node.emit("settled", {})
+    await expect_text(page, "#notices", "Simulated prices.")
+    await expect_text(page, "#newest-verdict", "Refused (epoch_untrusted)")
+    await expect(page.locator("#notices strong")).to_have_text(["Simulated prices."])
+
+
+async def test_failing_list_shows_an_error_until_it_loads(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("502")
+    page = await open_page("about:blank")
+    await page.clock.install(time=node.now_ms() / 1000)
+    await page.route("**/prices?*", lambda route: route.fulfill(status=502, body="Bad Gateway"))
+    await page.goto(node.url)
+    labels = page.locator(".outdated-label:visible")
+    await expect(labels).to_contain_text(["HTTP 502"])
+    await page.unroute("**/prices?*")
+    await page.clock.fast_forward(10_000)
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    await expect(labels).to_have_count(0)
+
+
+async def test_source_outage_shows_in_every_panel_while_it_lasts(
+    node: FakeNode, open_page: OpenPage, expected_errors: list[str]
+) -> None:
+    expected_errors.append("404")
+    node.proven.clear()
+    del node.rounds[:2]
+    record = node.begin_round(node.round_index)
+    record["observed"] = [{"member": member, "price": None} for member in node.addresses]
+    node.add_source_result("kraken", reason="http_5xx", detail="status 500")
+    node.overdue_age_s = 40
+    node.stopped[node.pair] = 49
+    page = await open_page(node.url)
+    await expect_text(page, "#now-stage", "No ETH-USD price: no member observed one")
+    await expect_text(page, "#now-cause", "kraken: status 500")
+    await expect(page.locator("#now-chips .unpriced")).to_have_count(4)
+    await expect(page.locator("#pairs [data-stale]")).to_have_count(1)
+    await expect(page.locator("#notices strong")).to_have_text(["Price overdue."])
+    row = page.locator("#prices tbody tr").first
+    await expect(row).to_contain_text("No price since 17:19:30 UTC.")
+    await expect_no_overflow(page)
+    await row.get_by_role("link").click()
+    await expect_text(page, "#evidence-title", "ETH-USD at 17:19:30 UTC")
+    await expect_text(page, "#round-proof", "no settled ETH-USD price of this round")

@@ -165,7 +165,7 @@ async def test_source_outage_shows_in_every_panel_while_it_lasts(
     record["observed"] = [{"member": member, "price": None} for member in node.addresses]
     node.add_source_result("kraken", reason="http_5xx", detail="status 500")
     node.overdue_age_s = 40
-    node.stopped[node.pair] = 49
+    node.stopped[node.pair] = 90
     page = await open_page(node.url)
     await expect_text(page, "#now-stage", "No ETH-USD price: no member observed one")
     await expect_text(page, "#now-cause", "kraken: status 500")

@@ -1,15 +1,17 @@
 """Serves the API reference at `/docs` and `/openapi.json`.
 
 The HTML page is rendered from the OpenAPI document. It works without internet access, and its only
-script is the dashboard's choice of theme. Both are built on the first request, because most nodes
-never get one.
+script is the dashboard's choice of theme. Both are built on request, because most nodes never get
+one.
 """
 
 from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import Iterator, Mapping
+import time
+from collections.abc import Callable, Iterator, Mapping
+from functools import cache, lru_cache
 from html import escape
 from pathlib import Path
 from typing import Any
@@ -20,33 +22,41 @@ from starlette.responses import Response
 from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.dashboard import HEADERS
+from gossip_price.api.docs_examples import render_example
 from gossip_price.api.openapi.document import make_openapi
 
 _CODE = re.compile(r"`([^`]+)`")
 _BOLD = re.compile(r"\*\*([^*]+)\*\*")
 
 
-def make_docs_routes() -> list[BaseRoute]:
-    """Return the routes for `/openapi.json`, `/docs`, and the page's stylesheet and icon."""
+def make_docs_routes(
+    get_pair: Callable[[], str] = lambda: "ETH-USD",
+    wall_ms: Callable[[], int] = lambda: time.time_ns() // 1_000_000,
+) -> list[BaseRoute]:
+    """Return the routes for `/openapi.json`, `/docs`, and the page's stylesheet and icon.
+
+    `get_pair` and `wall_ms` give the pair and the time for the page's examples.
+    """
     style = (Path(__file__).parent / "docs.css").read_bytes()
     icon = (Path(__file__).parent / "static" / "icon.svg").read_bytes()
-    built: list[bytes] = []
 
-    async def build() -> list[bytes]:
-        """Return the OpenAPI document and the page."""
-        await asyncio.sleep(0)  # lets a round that is being agreed go first
-        if not built:
-            openapi = make_openapi()
-            built.extend((json.encode(openapi), make_page(openapi).encode()))
-        return built
+    @cache
+    def build_openapi() -> bytes:
+        return json.encode(make_openapi())
+
+    @lru_cache(maxsize=1)
+    def build_page(pair: str, unix_s: int) -> bytes:
+        return make_page(json.decode(build_openapi()), pair, unix_s).encode()
 
     async def show_openapi(_request: Request) -> Response:
-        openapi, _ = await build()
-        return _make_response(openapi, "application/json")
+        await asyncio.sleep(0)  # lets a round that is being agreed go first
+        return _make_response(build_openapi(), "application/json")
 
     async def show_page(_request: Request) -> Response:
-        _, page = await build()
-        response = _make_response(page, "text/html")
+        await asyncio.sleep(0)
+        # The next full minute is after the newest price, and limits how often the page is built.
+        next_minute_s = 60 * (wall_ms() // 60_000 + 1)
+        response = _make_response(build_page(get_pair(), next_minute_s), "text/html")
         # The default policy forbids the theme's script.
         response.headers["content-security-policy"] = HEADERS["content-security-policy"]
         return response
@@ -74,8 +84,8 @@ def _make_response(content: bytes, media_type: str) -> Response:
     return Response(content, media_type=media_type, headers={"cache-control": "no-cache"})
 
 
-def make_page(openapi: Mapping[str, Any]) -> str:
-    """Render an OpenAPI document as an HTML page."""
+def make_page(openapi: Mapping[str, Any], pair: str, unix_s: int) -> str:
+    """Render an OpenAPI document as an HTML page, with examples for a pair and a time."""
     info = openapi["info"]
     paths = openapi["paths"]
     schemas = openapi["components"]["schemas"]
@@ -97,8 +107,8 @@ def make_page(openapi: Mapping[str, Any]) -> str:
             *(f'<li><a href="#{_make_element_id(path)}"><code>{escape(path)}</code></a></li>'
               for path in paths),
             "</ul></nav><main>",
-            *(part for path, item in paths.items()
-              for part in _show_endpoint(path, item["get"], openapi)),
+            *(part for path in paths
+              for part in _show_endpoint(path, openapi, render_example(path, pair, unix_s))),
             "<h2 id='schemas'>Schemas</h2>",
             *(part for name, schema in schemas.items() for part in _show_schema(name, schema)),
             "</main></body></html>",
@@ -106,12 +116,12 @@ def make_page(openapi: Mapping[str, Any]) -> str:
     )  # fmt: skip
 
 
-def _show_endpoint(
-    path: str, operation: Mapping[str, Any], openapi: Mapping[str, Any]
-) -> Iterator[str]:
+def _show_endpoint(path: str, openapi: Mapping[str, Any], example: str) -> Iterator[str]:
+    operation = openapi["paths"][path]["get"]
     yield f'<section id="{_make_element_id(path)}"><h2><code>GET {escape(path)}</code></h2>'
     yield f"<p><strong>{escape(operation['summary'])}.</strong>"
     yield f"{_render_markdown(operation['description'])}</p>"
+    yield example
     if operation["parameters"]:
         yield "<table><caption>Parameters</caption><thead><tr><th>name</th><th>in</th>"
         yield "<th>description</th></tr></thead><tbody>"

@@ -195,7 +195,7 @@ class NodeSite:
             ),
             *make_network_routes(network, self.list_faults),
             *make_monitor_routes(self.list_faults, list_alerts),
-            *make_docs_routes(),
+            *make_docs_routes(context.get_first_pair, read_wall_ms),
             *make_page_routes(),
         )
 

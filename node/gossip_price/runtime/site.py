@@ -53,6 +53,10 @@ class NodeContext:
     get_names: Callable[[], Mapping[str, str]] = dict
     started_mono_ms: int = field(default_factory=lambda: _CLOCK.now().mono_ms)
 
+    def get_first_pair(self) -> str:
+        """Return the first pair of the current epoch."""
+        return self.get_chain().get_current(read_wall_ms() // 1000).listed_pairs[0]
+
 
 class BootstrapSite:
     """The HTTP routes and the faults of a bootstrap node, which serves status but no prices."""
@@ -67,7 +71,7 @@ class BootstrapSite:
             *make_monitor_routes(self.list_faults),
             *make_absent_routes(),
             *make_evidence_routes(None, context.get_chain, read_wall_ms),
-            *make_docs_routes(),
+            *make_docs_routes(context.get_first_pair, read_wall_ms),
             *make_page_routes(),
         )
 

@@ -113,6 +113,23 @@ async def test_shows_gaps_and_incomplete_history(node: FakeNode, open_page: Open
     await expect_text(page, "#chart-coverage", "1 gap (7 d 17 h).")
 
 
+async def test_open_candle_runs_up_to_now_if_it_loads_before_the_list_of_prices(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    node.history.gaps = [(2 * DAY_S, 3000)]
+    page = await open_page("about:blank")
+    await page.route("**/prices?*", lambda _route: None)
+    await page.goto(node.url + "?range=1d")
+    await expect_text(page, "#newest-verdict", "Verified")
+    plot = page.locator("#chart .u-over")
+    box = await plot.bounding_box()
+    assert box is not None
+    # About 100 s ago, which is in the open candle and before the latest price.
+    await plot.hover(position={"x": box["width"] - 12, "y": 50})
+    await expect_text(page, "#readout", "17:15 · ")
+    await page.unroute_all(behavior="ignoreErrors")
+
+
 async def test_reports_failures_and_waits_for_retry_after(
     node: FakeNode, open_page: OpenPage, expected_errors: list[str]
 ) -> None:

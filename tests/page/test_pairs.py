@@ -87,7 +87,7 @@ async def test_lists_searches_sorts_and_updates_pairs(
 
     node.history.problems["pairs"] = make_problem(500, MARKUP)
     node.emit("settled", {})
-    await expect_text(page, "#pairs-problem", f"Prices may be out of date: {MARKUP}")
+    await expect_text(page, ".pairs .outdated-label", f"Failed to load: {MARKUP}")
     expected_errors.append("500")
 
 

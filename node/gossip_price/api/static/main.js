@@ -161,10 +161,6 @@ async function refreshQuotes() {
     if (askedMs < quotesAskedMs) return; // a later request finished first
     quotesAskedMs = askedMs;
     state.quotes = new Map(pairs.map((one) => [one.pair, one]));
-    state.quotesProblem = null;
-  } catch (error) {
-    state.quotesProblem = describeFailure(error);
-    throw error;
   } finally {
     if (askedMs >= quotesAskedMs) state.quotesTimeMs = timeMs;
   }

@@ -17,7 +17,6 @@ export function makeState(view) {
     pair: null, // the selected pair, which differs from the view's if that is unknown
     quotes: null, // pair → its entry in the latest /pairs response
     quotesTimeMs: null, // the node's time when the latest finished /pairs request was sent
-    quotesProblem: null, // why the latest /pairs request failed
     history: null, // the chart's data; see candles.js
     rounds: [], // newest first; rounds and prices are of the chosen pair
     latest: makeLatest(),

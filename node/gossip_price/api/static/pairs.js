@@ -63,7 +63,7 @@ function findNextSort(sort, key) {
 }
 
 export function drawPairs(state) {
-  const { network, view, pair, quotes, quotesProblem } = state;
+  const { network, view, pair, quotes } = state;
   if (search.value !== view.q) search.value = view.q;
   if (network === null) return;
   const total = network.pairs.length;
@@ -95,8 +95,6 @@ export function drawPairs(state) {
   const [matches, all] = [listed.length, total].map((count) => count.toLocaleString("en"));
   setText(find("pairs-count"), view.q === "" ? `${all} in total` : `${matches} of ${all}`);
   setText(find("pairs-empty"), listed.length === 0 ? `No pair matches “${view.q}”.` : "");
-  const failure = quotes === null ? "Prices failed to load" : "Prices may be out of date";
-  setText(find("pairs-problem"), quotesProblem === null ? "" : `${failure}: ${quotesProblem}.`);
 }
 
 /** With several pairs the table comes first, because it selects what the other panels show. */

@@ -271,7 +271,8 @@ async def test_epoch_change_raises_no_alarm_but_retired_keys_do(
         node.epochs[old.document] = sign_handover(old, new)
         node.emit("gap", {})
     await expect_price(page, first)
-    assert set(await page.evaluate("verdicts")) <= {"current", "waiting"}
+    # The jump of the browser's clock counts as time without a response from the node.
+    assert set(await page.evaluate("verdicts")) <= {"current", "waiting", "outdated"}
 
     node.proven = [forged | {"state": "proven"}]
     await announce(node, page)

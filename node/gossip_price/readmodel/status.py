@@ -275,7 +275,8 @@ class StatusBoard:
         shown = max(lacking, key=rank, default=None)
         problem = None
         if shown is not None:
-            more = f" (and {len(lacking) - 1} more pairs)" if len(lacking) > 1 else ""
+            others = len(lacking) - 1
+            more = f" (and {others} more {'pair' if others == 1 else 'pairs'})" if others else ""
             message = f"{shown.pair}: {shown.detail or shown.reason}"
             problem = _shorten(message, PROBLEM_CHARS_MAX - len(more)) + more
         return StatusSources(

@@ -8,7 +8,7 @@ import pytest
 from playwright.async_api import Route, expect
 
 from page.checks import expect_text
-from page.chromium import OpenPage
+from page.chromium import TIMEOUT_MS, OpenPage
 from support.api.fake_bootstrap import FakeBootstrap
 from support.api.fake_node import FakeNode
 
@@ -119,3 +119,35 @@ async def test_hidden_tab_is_out_of_date_until_the_node_responds(
     await expect_text(page, "#link", "Live")
     await expect_text(page, "#notices", "is silent")
     await page.unroute_all(behavior="ignoreErrors")
+
+
+async def test_table_advances_if_the_event_stream_stays_silent(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    page = await open_page("about:blank")
+    await page.clock.install()
+    await page.goto(node.url)
+    await expect_text(page, "#link", "Live")
+    await expect(page.locator("[data-verify]")).to_have_count(12)
+    newest = page.locator("#prices td.when").first
+    before = await newest.text_content()
+
+    node.add_price(node.round_index)
+    async with asyncio.timeout(TIMEOUT_MS / 1000):
+        while await newest.text_content() == before:
+            async with page.expect_request_finished(lambda one: "/prices/latest" in one.url):
+                await page.clock.fast_forward(10_000)
+
+
+@pytest.mark.parametrize("node", [{"pairs": 3}], indirect=True)
+async def test_outage_shows_with_a_node_that_names_no_pairs(
+    node: FakeNode, open_page: OpenPage
+) -> None:
+    node.stopped = {node.pairs[1]: 4000}
+    page = await open_page("about:blank")
+    network = await (await page.request.get(f"http://{node.address}/api/v1/network")).json()
+    for fault in network["faults"]:
+        del fault["pairs"], fault["missing"]
+    await page.route("**/api/v1/network", lambda route: route.fulfill(json=network))
+    await page.goto(node.url)
+    await expect_text(page, "#notices", "Price overdue.")

@@ -117,6 +117,7 @@ async def test_trusted_hash_applies_to_every_tab(node: FakeNode, open_page: Open
     other = await page.context.new_page()
     await other.goto(node.url)
     await expect_text(other, "#newest-verdict", "Refused (epoch_untrusted)")
+    await expect_text(other, "#newest-verdict", "This browser has a trusted hash")
     await page.locator("#trusted").clear()
     await expect_text(other, "#newest-verdict", "Verified")
     await page.reload()

@@ -47,14 +47,14 @@ export function checkCurrent(state, price, { trusted, nodeMs, deviceMs }) {
   );
 }
 
-/** Return {hashes, epochs, source} to verify against, or null if the epoch list is missing. */
+/** Return {hashes, epochs, source, isUsers} to verify against, or null if the epoch list is missing. */
 function findTrust(state, { report, document }, trusted) {
   const { epochs, epochsProblem, network } = state;
   const isListed = hasEpoch(state, report.epoch) && hasEpoch(state, network.epoch.hash);
   const isLoaded = isListed || (epochs.length > 0 && epochsProblem === null);
   if (trusted.length > 0) {
     if (!isLoaded || lacksTrusted(state, trusted)) return null;
-    return { hashes: trusted, epochs, source: "your trusted hash" };
+    return { hashes: trusted, epochs, source: "your trusted hash", isUsers: true };
   }
   const source = "this node’s member list";
   // The newest epoch vouches for all earlier ones, so no handover is needed.
@@ -76,7 +76,7 @@ function checkAt(price, trust, nowMs) {
   }
 }
 
-function explain({ reason, message }, { report, document }, { hashes, epochs }, nowMs) {
+function explain({ reason, message }, { report, document }, { hashes, epochs, isUsers }, nowMs) {
   const isStarting = ({ start }) => Math.abs(nowMs - 1000 * start) < EPOCH_CHANGE_MS;
   if (reason === "too_old")
     return makeVerdict("old", "Too old: the signatures are valid, but this is not a current price.", true);
@@ -93,5 +93,8 @@ function explain({ reason, message }, { report, document }, { hashes, epochs }, 
   const mayFollow = reason === "epoch_untrusted" && isStarting(document);
   if (mayFollow && findVouched(hashes, epochs).has(document.previous))
     return makeVerdict("waiting", `Not verified yet: waiting for the handover to epoch ${document.epoch}…`);
-  return makeVerdict("refused", `Refused (${reason}): ${message}. Do not use this price.`);
+  const refusal = `Refused (${reason}): ${message}. Do not use this price.`;
+  // The hash may have been saved long ago, for another network at this address.
+  const hint = " This browser has a trusted hash for this address, under Price verification.";
+  return makeVerdict("refused", reason === "epoch_untrusted" && isUsers ? refusal + hint : refusal);
 }

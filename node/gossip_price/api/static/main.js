@@ -143,7 +143,7 @@ async function refreshNetwork() {
   setNetwork(state, network);
   selectPair();
   // An overdue pair has no event, and the list of pairs must agree with the banner.
-  if (listFaults(network, "price").length > 0) scheduleQuotes();
+  if (listFaults(network, "price").length > 0 && !state.failures.has("pairs")) scheduleQuotes();
   if (!isNewEpoch || network.role === "bootstrap") return;
   attempt("epochs", loadEpochs);
   attempt("feed", loadFeed);
@@ -281,11 +281,18 @@ function poll() {
   // Handovers have no event, and the price must also advance if the event stream is refused.
   attempt("epochs", loadEpochs);
   attempt("latest", loadLatest);
+  const needsPolls = state.stream !== "open" || mayLackEvents();
   for (const [key, request] of PANELS) {
-    if (state.stream !== "open" || state.failures.has(key)) attempt(key, request);
+    if (needsPolls || state.failures.has(key)) attempt(key, request);
   }
-  // A round in which this node receives nothing has no event.
-  if (getNow(state) / 1000 > state.rounds[0]?.round + state.network.interval) schedule("rounds", refreshRounds);
+}
+
+/** A round in which this node receives nothing has no event, and a proxy may hold events back. */
+function mayLackEvents() {
+  const { network, rounds, latest, settled } = state;
+  const lacksRound = getNow(state) / 1000 > rounds[0]?.round + network.interval;
+  const lacksPrice = latest.price?.report.round > settled[0]?.report.round;
+  return lacksRound || lacksPrice;
 }
 
 function tick() {

@@ -187,6 +187,12 @@ def test_daily_backup_runs_in_the_environment_of_cron(server, switch):
     assert list(dump.parent.iterdir()) == [dump]
     assert (requests, server.list_archives()) == (["/backup"], archives)
 
+    (broken := server.directory / "config" / "broken").symlink_to("nowhere")
+    server.refuse(cron, "")
+    broken.unlink()
+    assert "lacks the settings" in (server.home / "backup.log").read_text()
+    assert requests == ["/backup"]
+
 
 def test_containers_are_restricted_and_see_only_their_own_secrets(server):
     for service in (*SERVICES, "migrate"):

@@ -171,7 +171,7 @@ def test_replaced_database(server):
     server.wait_for_status("\nhealthy")
     server.compose.run("stop", "node")  # It would refill the database from its journal.
     server.change("DELETE FROM prices")
-    server.run(f"DUMP={dump}; {read_block('Replace the database', 1)}")
+    server.run(f"DUMP={dump}; {read_block('Add lost prices')}")
     assert set(server.query("SELECT round FROM price_history")) >= stored
     server.run(read_step(SERVICES))
 

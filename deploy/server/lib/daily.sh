@@ -12,18 +12,18 @@ command_daily() {
     save_file "$file" dump_prices || fail "no prices are saved, because of the error above"
     echo "$file"
     delete_old_dumps "$directory"
+    final_steps=()
+    archive_changes
+    [ -z "$is_incomplete" ]
 }
 
-# delete_old_dumps DIRECTORY: keep the newest dumps, and the largest. If the database was replaced
-# by an empty one, the largest is the last one with the lost prices.
+# delete_old_dumps DIRECTORY: keep the newest dumps, and each one whose successor is smaller by more
+# than a tenth. Such a dump has prices that the database has since lost or deleted.
 delete_old_dumps() {
-    local dumps=("$1"/gossip-price-*.prices.dump) file largest
-    largest=${dumps[0]}
-    for file in "${dumps[@]}"; do
-        [ "$(stat -c %s "$file")" -lt "$(stat -c %s "$largest")" ] || largest=$file
-    done
-    [ "${#dumps[@]}" -gt "$DUMPS_KEPT" ] || return 0
-    for file in "${dumps[@]:0:${#dumps[@]}-DUMPS_KEPT}"; do
-        [ "$file" = "$largest" ] || rm "$file"
+    local dumps=("$1"/gossip-price-*.prices.dump) index size next_size
+    for ((index = 0; index < ${#dumps[@]} - DUMPS_KEPT; index++)); do
+        size=$(stat -c %s "${dumps[index]}")
+        next_size=$(stat -c %s "${dumps[index + 1]}")
+        ((next_size * 10 < size * 9)) || rm "${dumps[index]}"
     done
 }

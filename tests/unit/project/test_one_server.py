@@ -155,22 +155,27 @@ def test_real_df_passes_a_disk_with_space_and_fails_a_missing_directory(tmp_path
     assert run_cron(tmp_path, tmp_path / "missing") == ["outage"]
 
 
-@pytest.mark.parametrize("seed", range(20))
-def test_daily_backup_keeps_the_seven_newest_dumps_and_the_largest(tmp_path, seed):
+@pytest.mark.parametrize("seed", range(8))
+def test_daily_backup_keeps_a_week_and_the_last_dump_before_each_loss(tmp_path, seed):
     chance = random.Random(seed)  # noqa: S311  # test data
     (directory := tmp_path / "with space").mkdir()
-    others = ["mine.prices.dump", "gossip-price-20200101T031700Z.tar.gz"]
-    dumps = [f"gossip-price-202701{day:02}T031700Z.prices.dump" for day in range(1, seed + 2)]
-    sizes = {name: chance.randrange(6) for name in others + dumps}
-    for name in chance.sample(list(sizes), len(sizes)):  # A copy may have changed their times.
-        (directory / name).write_bytes(bytes(sizes[name]))
-
+    others = {"mine.prices.dump", "gossip-price-20200101T031700Z.tar.gz"}
+    for name in others:
+        (directory / name).touch()
     library = DOCS.parent / "deploy/server/lib/daily.sh"
-    subprocess.run(
-        ["/bin/bash", "-euc", '. "$0"; delete_old_dumps "$1"', library, directory], check=True
-    )
-    largest = max(reversed(dumps), key=sizes.get)
-    assert {file.name for file in directory.iterdir()} == {*others, *dumps[-7:], largest}
+    command = ["/bin/bash", "-euc", '. "$0"; delete_old_dumps "$1"', library, directory]
+
+    size, dumps, before_losses = 100_000, [], set()
+    losses = chance.sample(range(2, 15), seed % 3)
+    for day in range(1, 25):
+        if day in losses:
+            before_losses.add(dumps[-1])
+            size //= chance.randrange(2, 9)
+        size = size * chance.randrange(98, 103) // 100  # With retention, it can shrink a little.
+        dumps.append(f"gossip-price-202701{day:02}T031700Z.prices.dump")
+        (directory / dumps[-1]).write_bytes(bytes(size))
+        subprocess.run(command, check=True)
+        assert {file.name for file in directory.iterdir()} == {*others, *dumps[-7:], *before_losses}
 
 
 def test_first_guide_has_at_most_1700_words() -> None:

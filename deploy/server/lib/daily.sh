@@ -12,7 +12,7 @@ command_daily() {
     save_file "$file" dump_prices || fail "no prices are saved, because of the error above"
     echo "$file"
     delete_old_dumps "$directory"
-    final_steps=()
+    final_steps=() # Archive now instead, so that an incomplete archive fails the command.
     archive_changes
     [ -z "$is_incomplete" ]
 }

@@ -18,7 +18,7 @@ x-restricted: &restricted
 
 x-program: &program
   <<: *restricted
-  image: ${GOSSIP_PRICE_IMAGE:-ghcr.io/gossip-price/node:0.9.0}
+  image: ${GOSSIP_PRICE_IMAGE:-ghcr.io/gossip-price/node:0.10.0}
   volumes: ["network:/var/lib/gossip-price"]
 
 x-node: &node

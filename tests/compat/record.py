@@ -63,13 +63,14 @@ def record_data(
     release.run("keys", "encrypt", "--folder", directory / "node-1", "--password-file", password)
     kept = (
         "network.json member-names.json client-state.json password */*.key"
-        " node-1/*.json *-1/*.sqlite *-1/*.evidence"
+        " node-1/*.json *-1/*.sqlite *-1/*.evidence *-1/*.waits *-1/*.unchanged"
     )
     for path in (path for pattern in kept.split() for path in directory.glob(pattern)):
         _copy(path, target / "data" / path.relative_to(directory))
     for name in ("export.csv", "export.jsonl", "export.parquet"):
         release.run("export", target / name, "--database", database)
     record_backup(release, directory, database, target / "backup.zip")
+    record_safeguards(release, target / "safeguards")
     for path in release.path.glob("examples/*.yaml"):
         _copy(path, target / "manifests" / path.name)
         release.run("network", "new", "--folder", directory / path.stem, "--file", path)
@@ -94,11 +95,17 @@ def record_backup(release: SourceTree, directory: Path, database: str, target: P
     kubectl.chmod(0o700)
     variables = {
         "PATH": f"{kubectl.parent}{os.pathsep}{os.environ['PATH']}",
-        "PYTHONPATH": f"{release.environment()['PYTHONPATH']}{os.pathsep}{release.path / 'tests'}",
+        "PYTHONPATH": _get_path_with_tests(release),
         "PGHOST": database.partition("?host=")[2],
     }
     release.python(*script, "seed", **variables)
     release.run("backup", "eth", "--namespace", "prices", "--output", target, **variables)
+
+
+def record_safeguards(release: SourceTree, target: Path) -> None:
+    """Keep the release's waits, timers of frozen prices and record of a stopped rollout."""
+    script = Path(__file__).with_name("record_safeguards.py")
+    release.python(script, target, PYTHONPATH=_get_path_with_tests(release))
 
 
 def record_deployment(release: SourceTree, directory: Path, target: Path) -> None:
@@ -111,6 +118,10 @@ def record_deployment(release: SourceTree, directory: Path, target: Path) -> Non
     with serve(chain) as url:
         manifest = release.path / f"examples/{directory.name}.yaml"
         release.run("deploy", "--chain", url, "--file", manifest, "--feed", "ETH-USD:8", *files)
+
+
+def _get_path_with_tests(release: SourceTree) -> str:
+    return f"{release.environment()['PYTHONPATH']}{os.pathsep}{release.path / 'tests'}"
 
 
 def _set_clock(release: SourceTree, offset: str) -> SourceTree:

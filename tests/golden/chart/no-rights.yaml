@@ -10,9 +10,9 @@ metadata:
     app.kubernetes.io/instance: prices
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: gossip-price
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: gossip-price-0.9.0
+    helm.sh/chart: gossip-price-0.10.0
 spec:
   replicas: 1
   revisionHistoryLimit: 3
@@ -41,11 +41,11 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: ghcr.io/gossip-price/operator:0.9.0
+          image: ghcr.io/gossip-price/operator:0.10.0
           imagePullPolicy: IfNotPresent
           env:
             - name: GPO_NODE_IMAGE
-              value: ghcr.io/gossip-price/node:0.9.0
+              value: ghcr.io/gossip-price/node:0.10.0
             - name: GPO_POSTGRES_IMAGE
               value: "postgres:17"
             - name: GPO_IMAGE_PULL_POLICY
@@ -117,9 +117,9 @@ metadata:
     app.kubernetes.io/instance: prices
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: gossip-price
-    app.kubernetes.io/version: "0.9.0"
+    app.kubernetes.io/version: "0.10.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: gossip-price-0.9.0
+    helm.sh/chart: gossip-price-0.10.0
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation
@@ -135,7 +135,7 @@ spec:
       type: RuntimeDefault
   containers:
     - name: test
-      image: ghcr.io/gossip-price/operator:0.9.0
+      image: ghcr.io/gossip-price/operator:0.10.0
       imagePullPolicy: IfNotPresent
       command: [python, -c]
       args:

@@ -1806,7 +1806,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: cb491c418d13d219
+    gossip-price.io/template-hash: 04a027b8d00302e5
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -1841,7 +1841,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: bootstrap
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2120,7 +2120,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf'
     gossip-price.io/peer-id: 16Uiu2HAmPEFzvVe6EcgKfXcXhsjtbwcihNXjCWQCSDTxaLYWsksh
-    gossip-price.io/template-hash: fd657339e42e1ad3
+    gossip-price.io/template-hash: a78996cf42eed09b
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2164,7 +2164,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2411,7 +2411,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF'
     gossip-price.io/peer-id: 16Uiu2HAmLExP1kYJxv23BY3x33Ktg5cuzb5TxLWVi4JssrzkLz6r
-    gossip-price.io/template-hash: b0ff6f1a12d103b3
+    gossip-price.io/template-hash: 8635b04e7d1d9a8e
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2455,7 +2455,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2700,7 +2700,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69'
     gossip-price.io/peer-id: 16Uiu2HAmEnpxYnUxfEawMi3TodNwNc9635S3rgsr8kz6BeYgba4u
-    gossip-price.io/template-hash: 4c0b9e6e55901e68
+    gossip-price.io/template-hash: 9df63dcd7602050e
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -2744,7 +2744,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -2991,7 +2991,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718'
     gossip-price.io/peer-id: 16Uiu2HAm3txAompXov1Uv6vL2pD5DyVeXPJQcNzMccQaHYwvqEU6
-    gossip-price.io/template-hash: 47ae0ff6a6f34de3
+    gossip-price.io/template-hash: fbf5779afbab0db5
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3035,7 +3035,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3280,7 +3280,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xe1AB8145F7E55DC933d51a18c793F901A3A0b276'
     gossip-price.io/peer-id: 16Uiu2HAmF12uxNpNBdtN2uJvPeJZgHW18E4Tew6gwe4TbiNs9qrX
-    gossip-price.io/template-hash: 5823daed6a62ef1c
+    gossip-price.io/template-hash: fe5ec03440feab1e
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3324,7 +3324,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3571,7 +3571,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xE57bFE9F44b819898F47BF37E5AF72a0783e1141'
     gossip-price.io/peer-id: 16Uiu2HAmGF1x68GbceerWUgffnCgsh1o16cdcY1sB67WayCk15iv
-    gossip-price.io/template-hash: 222ca65bf2bcbc31
+    gossip-price.io/template-hash: 7458ec87af69c2ef
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3615,7 +3615,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -3860,7 +3860,7 @@ metadata:
     example.com/cost-center: '4711'
     gossip-price.io/address: '0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb'
     gossip-price.io/peer-id: 16Uiu2HAmKGzte5vQ6iE6Y9B69DPNzRSLMXUCuxBcppDHcR2z1cfe
-    gossip-price.io/template-hash: c017ae1736b23535
+    gossip-price.io/template-hash: 4eb356f750878838
   ownerReferences:
   - apiVersion: gossip-price.io/v1alpha1
     kind: PriceNetwork
@@ -3904,7 +3904,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: node
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5493,7 +5493,7 @@ metadata:
     blockOwnerDeletion: false
   annotations:
     example.com/cost-center: '4711'
-    gossip-price.io/template-hash: b3706d0cb45b7273
+    gossip-price.io/template-hash: f4eae34ee10b470c
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -5529,7 +5529,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: replica
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - node
@@ -5742,7 +5742,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: treasury-migrate-e31094aa32
+  name: treasury-migrate-54f40ac678
   namespace: prices
   labels:
     team: treasury
@@ -5785,7 +5785,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: migrate
-        image: ghcr.io/gossip-price/node:0.9.0
+        image: ghcr.io/gossip-price/node:0.10.0
         imagePullPolicy: IfNotPresent
         args:
         - migrate

@@ -62,7 +62,7 @@ given:
       settle: 30s
     nodes:
       count: 7
-      image: ghcr.io/gossip-price/node:0.8.0
+      image: ghcr.io/gossip-price/node:0.9.0
       resources:
         requests:
           cpu: 100m
@@ -98,7 +98,7 @@ given:
       '0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF': Globex
     bootstrap:
       replicas: 2
-      image: ghcr.io/gossip-price/node:0.8.0
+      image: ghcr.io/gossip-price/node:0.9.0
       resources:
         requests:
           cpu: 50m
@@ -390,7 +390,7 @@ workloads:
           - --shared_buffers=512MB
           terminationMessagePolicy: FallbackToLogsOnError
   StatefulSet/treasury-bootstrap:
-    templateHash: 984f76bebaf99bc0
+    templateHash: cb491c418d13d219
     immutableHash: e6e6e60d50f31821
     template:
       metadata:
@@ -414,7 +414,7 @@ workloads:
             type: RuntimeDefault
         containers:
         - name: bootstrap
-          image: ghcr.io/gossip-price/node:0.8.0
+          image: ghcr.io/gossip-price/node:0.9.0
           imagePullPolicy: IfNotPresent
           args:
           - node
@@ -575,7 +575,7 @@ workloads:
         serviceAccountName: treasury-bootstrap
         terminationGracePeriodSeconds: 30
   Deployment/treasury-node-0:
-    templateHash: bd27743e0926aec4
+    templateHash: fd657339e42e1ad3
     immutableHash: 114f10d89c600b33
     template:
       metadata:
@@ -601,7 +601,7 @@ workloads:
             type: RuntimeDefault
         containers:
         - name: node
-          image: ghcr.io/gossip-price/node:0.8.0
+          image: ghcr.io/gossip-price/node:0.9.0
           imagePullPolicy: IfNotPresent
           args:
           - node
@@ -804,22 +804,22 @@ workloads:
         nodeSelector:
           pool: oracles
   Deployment/treasury-node-1:
-    templateHash: 3e2490f0bce5d976
+    templateHash: b0ff6f1a12d103b3
     immutableHash: 8b1a4407eaad592f
   Deployment/treasury-node-2:
-    templateHash: a24d3df142d49a00
+    templateHash: 4c0b9e6e55901e68
     immutableHash: 58346a43d4f79e38
   Deployment/treasury-node-3:
-    templateHash: a52b96ce718f682b
+    templateHash: 47ae0ff6a6f34de3
     immutableHash: 270b2e4a3a50f415
   Deployment/treasury-node-4:
-    templateHash: 7667decb239d33ee
+    templateHash: 5823daed6a62ef1c
     immutableHash: 0e448f4ccff98ea0
   Deployment/treasury-node-5:
-    templateHash: 6b7907f5fb3beabc
+    templateHash: 222ca65bf2bcbc31
     immutableHash: c5c166120d276cd0
   Deployment/treasury-node-6:
-    templateHash: 3c2d8323e21d2b91
+    templateHash: c017ae1736b23535
     immutableHash: d13cc654b7a92ef2
   Deployment/treasury-pusher-base:
     templateHash: c3dee8e0ff438de8
@@ -951,7 +951,7 @@ workloads:
         serviceAccountName: treasury-pushers
         terminationGracePeriodSeconds: 30
   StatefulSet/treasury-replicas:
-    templateHash: d8394c9b15389252
+    templateHash: b3706d0cb45b7273
     immutableHash: 3f6df7477af55409
     template:
       metadata:
@@ -976,7 +976,7 @@ workloads:
             type: RuntimeDefault
         containers:
         - name: replica
-          image: ghcr.io/gossip-price/node:0.8.0
+          image: ghcr.io/gossip-price/node:0.9.0
           imagePullPolicy: IfNotPresent
           args:
           - node
@@ -1119,4 +1119,4 @@ workloads:
                     app.kubernetes.io/component: replica
         serviceAccountName: treasury-replicas
         terminationGracePeriodSeconds: 30
-  Job/treasury-migrate-163642c0bb: {}
+  Job/treasury-migrate-e31094aa32: {}

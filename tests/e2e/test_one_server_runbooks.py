@@ -169,6 +169,10 @@ def test_replaced_database(server):
     dump = server.run("./manage daily 2>/dev/null").strip()
     server.follow("Replace the database")
     server.wait_for_status("\nhealthy")
+    server.run("./manage daily")
+    assert "not from the same database" in server.run(f"cat {dump}.keep")
+    server.run("./manage daily")
+    assert len(list(server.home.glob("gossip-price-dumps/*/*.keep"))) == 1
     server.compose.run("stop", "node")  # It would refill the database from its journal.
     server.change("DELETE FROM prices")
     server.run(f"DUMP={dump}; {read_block('Add lost prices')}")

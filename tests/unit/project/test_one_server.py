@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import random
 import re
 import shutil
 import subprocess
@@ -153,29 +152,6 @@ def test_real_df_passes_a_disk_with_space_and_fails_a_missing_directory(tmp_path
     nearly_empty = Path("/dev/shm")  # noqa: S108  # only measured
     assert run_cron(tmp_path, nearly_empty) == ["outage", "warning"]
     assert run_cron(tmp_path, tmp_path / "missing") == ["outage"]
-
-
-@pytest.mark.parametrize("seed", range(8))
-def test_daily_backup_keeps_a_week_and_the_last_dump_before_each_loss(tmp_path, seed):
-    chance = random.Random(seed)  # noqa: S311  # test data
-    (directory := tmp_path / "with space").mkdir()
-    others = {"mine.prices.dump", "gossip-price-20200101T031700Z.tar.gz"}
-    for name in others:
-        (directory / name).touch()
-    library = DOCS.parent / "deploy/server/lib/daily.sh"
-    command = ["/bin/bash", "-euc", '. "$0"; delete_old_dumps "$1"', library, directory]
-
-    size, dumps, before_losses = 100_000, [], set()
-    losses = chance.sample(range(2, 15), seed % 3)
-    for day in range(1, 25):
-        if day in losses:
-            before_losses.add(dumps[-1])
-            size //= chance.randrange(2, 9)
-        size = size * chance.randrange(98, 103) // 100  # With retention, it can shrink a little.
-        dumps.append(f"gossip-price-202701{day:02}T031700Z.prices.dump")
-        (directory / dumps[-1]).write_bytes(bytes(size))
-        subprocess.run(command, check=True)
-        assert {file.name for file in directory.iterdir()} == {*others, *dumps[-7:], *before_losses}
 
 
 def test_first_guide_has_at_most_1700_words() -> None:

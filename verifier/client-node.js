@@ -22,6 +22,10 @@ const DISCONNECTS = ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"];
 const LINE_FEED = 0x0a;
 const PROBLEM_BYTES_MAX = 4096;
 const CAUSE_CHARS_MAX = 300;
+/** A browser opens six HTTP/1.1 connections to an origin, and other requests need one of them. */
+const BROWSER_STREAMS_MAX = 5;
+/** The number of open streams by origin. All clients share the connections. */
+const streamCounts = new Map();
 
 /** One node's API. `name` identifies it without the parts of its URL that can be secret. */
 export class RemoteNode {
@@ -114,6 +118,12 @@ export class RemoteNode {
     }
   }
 
+  /** Whether one more stream leaves a connection for requests. Browsers use HTTP/2 only with TLS. */
+  get canStream() {
+    const isLimited = globalThis.location !== undefined && this.#url.protocol === "http:";
+    return !isLimited || (streamCounts.get(this.#url.origin) ?? 0) < BROWSER_STREAMS_MAX;
+  }
+
   /** Yield the data of each `prices` event. Always ends by throwing NodeError. */
   async *streamPrices(scope, pairs) {
     const controller = new AbortController();
@@ -122,6 +132,8 @@ export class RemoteNode {
       const timer = setTimeout(expire, 1000 * seconds);
       return promise.finally(() => clearTimeout(timer));
     };
+    const { origin } = this.#url;
+    streamCounts.set(origin, (streamCounts.get(origin) ?? 0) + 1);
     scope.add(controller);
     try {
       const [query, headers] = [
@@ -147,6 +159,7 @@ export class RemoteNode {
       throw wrap(error);
     } finally {
       scope.remove(controller);
+      streamCounts.set(origin, streamCounts.get(origin) - 1);
     }
   }
 

@@ -116,8 +116,8 @@ export class Subscription {
 
   async #listen(node) {
     try {
-      for await (const event of node.streamPrices(this.#scope, this.#pairs))
-        await this.#accept(node, event);
+      const events = node.canStream ? node.streamPrices(this.#scope, this.#pairs) : [];
+      for await (const event of events) await this.#accept(node, event);
     } catch (error) {
       // A proxy may not publish the stream, and 503 means that the node has too many readers.
       if (![400, 404, 503].includes(error.status)) throw error;

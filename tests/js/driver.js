@@ -35,6 +35,12 @@ const commands = {
   stream(...pairs) {
     stream = client.stream(...pairs);
   },
+  async startStreams(pair, count) {
+    const streams = Array.from({ length: count }, () => client.stream(pair));
+    const rounds = [];
+    for (const one of streams) rounds.push((await one.next()).value.round);
+    return rounds;
+  },
   next: async () => (await stream.next()).value,
   advance(seconds) {
     const now = performance.now.bind(performance);

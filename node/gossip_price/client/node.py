@@ -96,7 +96,9 @@ class Node(NodeApi):
     def _make_transport(self, url: httpx.URL) -> httpx.AsyncBaseTransport:
         is_direct = urllib.request.proxy_bypass(url.host)
         proxy = None if is_direct else urllib.request.getproxies().get(url.scheme)
-        return Transport(verify=_get_ssl_context(), proxy=proxy)
+        # Each stream holds a connection, so with any limit, streams could block all other requests.
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=None)
+        return Transport(verify=_get_ssl_context(), proxy=proxy, limits=limits)
 
     async def _request_with_retry(
         self, path: str, query: Mapping[str, str], etag: str | None

@@ -34,6 +34,26 @@ def test_yields_each_round_once_and_in_order(connect, serve, honest, forger, way
     assert honest.requests["epochs"] == 1
 
 
+@pytest.mark.slow
+def test_many_streams_leave_connections_for_other_calls(connect, honest, way, now, js_directory):
+    def send_once(handler):
+        handler.send(200)
+        data = msgspec.json.encode({"prices": sign_prices(way[-1], now - 5)[1:]})
+        handler.wfile.write(b"event: prices\ndata: " + data + b"\n\n")
+        nodes.hang(handler)
+
+    honest.faults["stream"] = send_once
+    client = connect(honest, timeout=30)
+    if js_directory:
+        rounds = client.call("startStreams", PAIRS[1], 120)
+    else:
+        streams = [client.stream(PAIRS[1]) for _ in range(120)]
+        rounds = [next(one).round for one in streams]
+    assert rounds == [now - 5] * 120
+    assert honest.requests["stream"] == 120
+    assert client.latest(PAIRS[0]).round == now - 5
+
+
 def test_reconnects_after_an_unrequested_pair_and_a_closed_stream(connect, honest, way, now):
     stream = connect(honest).stream("ETH-USD")
     next(stream)

@@ -40,8 +40,9 @@ _POLL_S: Final = 0.005
 class Pacer:
     """Grants turns to request steps in order of arrival, skipping clients that are over budget.
 
-    `is_agreeing` returns whether a round is being agreed. `now_s` is a monotonic clock. `share` is
-    the part of the event loop's time that all clients together may use.
+    `is_agreeing` returns whether a round is being agreed. `now_s` is a monotonic clock, and `cpu_s`
+    the thread's CPU time. `share` is the part of the event loop's time that all clients together
+    may use.
     """
 
     def __init__(
@@ -49,8 +50,10 @@ class Pacer:
         is_agreeing: Callable[[], bool] = lambda: False,
         now_s: Callable[[], float] = time.perf_counter,
         share: float = TOTAL_SHARE,
+        cpu_s: Callable[[], float] = time.thread_time,
     ) -> None:
         self.now_s = now_s
+        self.cpu_s = cpu_s
         self._is_agreeing = is_agreeing
         self._total = LeakyBucket(share, TOTAL_BURST_S, now_s)
         self._light = LeakyBucket(LIGHT_SHARE, LIGHT_BURST_S, now_s)

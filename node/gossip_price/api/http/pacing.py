@@ -31,6 +31,9 @@ from gossip_price.api.http.rate_limit import (
 
 #: Time after which a handler yields to the event loop at its next opportunity.
 STEP_S: Final = 0.002
+#: The most that a step is charged beyond its CPU time. That covers a wait for the disk or for a CPU
+#: quota, but not a pause of the whole process, which is no work of the request.
+WAIT_CHARGED_MAX_S: Final = 0.1
 #: Time charged for parsing a request, which the server does before the handler starts.
 OVERHEAD_S: Final = 0.0002
 #: Maximum requests in progress, in total and for one client. Streams do not count.
@@ -212,13 +215,17 @@ class Pacing:
         """Run one step. Return the future that the handler waits for, or None if it only yields."""
         now_s = self._pacer.now_s
         began_s = now_s()
+        began_cpu_s = self._pacer.cpu_s()
         try:
             awaited = steps.send(None) if error is None else steps.throw(error)
             while awaited is None and now_s() - began_s < STEP_S:
                 awaited = steps.send(None)
             return awaited
         finally:
-            self._charge(request, now_s() - began_s)
+            spent_s = now_s() - began_s
+            if spent_s > WAIT_CHARGED_MAX_S:
+                spent_s = min(spent_s, self._pacer.cpu_s() - began_cpu_s + WAIT_CHARGED_MAX_S)
+            self._charge(request, spent_s)
 
     def _charge(self, request: _Request, seconds: float) -> None:
         request.spent_s += seconds

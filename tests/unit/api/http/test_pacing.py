@@ -28,20 +28,26 @@ class Site:
 
     def __init__(self) -> None:
         self.now_s = 0.0
+        self.cpu_s = 0.0
+        #: The time and the CPU time of each step.
+        self.step_s = self.step_cpu_s = STEP_S
         self.is_agreeing = False
         self.steps: Counter[str] = Counter()
         self.ended = 0
         paths = ("/api/v1/work", "/api/v1/status", "/api/v1/health", "/livez")
         self.app = make_app(
             [Route(path, self._work) for path in paths],
-            pacer=pacer.Pacer(lambda: self.is_agreeing, lambda: self.now_s),
+            pacer=pacer.Pacer(
+                lambda: self.is_agreeing, lambda: self.now_s, cpu_s=lambda: self.cpu_s
+            ),
         )
 
     async def _work(self, request: Request) -> Response:
         assert request.client is not None
         try:
             for _ in range(int(request.query_params["steps"])):
-                self.now_s += STEP_S
+                self.now_s += self.step_s
+                self.cpu_s += self.step_cpu_s
                 self.steps[request.client.host] += 1
                 await asyncio.sleep(0)
         finally:
@@ -107,6 +113,19 @@ async def test_heavy_load_waits_for_the_round_but_monitoring_does_not(site: Site
     site.is_agreeing = False
     await site.run_until(reader.done)
     assert reader.result().text == "done"
+
+
+@pytest.mark.parametrize("host", ["a", "b"])
+@pytest.mark.parametrize(("cpu_s", "wait_s"), [(STEP_S, 0), (12, 22)], ids=["pause", "work"])
+async def test_long_step_delays_later_requests_only_if_it_was_work(site, host, cpu_s, wait_s):
+    site.step_s = 12
+    site.step_cpu_s = cpu_s
+    first = site.get(1, "a")
+    await site.run_until(lambda: site.steps["a"] == 1)
+    resumed_s = site.now_s
+    await site.run_until(site.get(0, host).done)
+    assert wait_s - 1 <= site.now_s - resumed_s <= 1.5 * wait_s + 0.5
+    await site.run_until(first.done)
 
 
 async def test_light_load_does_not_wait_for_the_round(site: Site) -> None:

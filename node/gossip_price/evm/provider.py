@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 import itertools
 import os
 import ssl
-import time
 from typing import Any, Final
 
 import httpx
@@ -16,20 +16,25 @@ from gossip_price.adapters.http_body import (
     BODY_BYTES_MAX,
     DISCONNECTS,
     USER_AGENT,
-    Body,
     BodyError,
     parse_retry_after_s,
+    read_body,
 )
-from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
-from gossip_price.adapters.node_api import parse_url
+from gossip_price.adapters.http_client import make_standard_tls
+from gossip_price.adapters.node_api import describe_failure, parse_url
 from gossip_price.adapters.rpc_errors import Cause, ResponseError, RpcError
 from gossip_price.parsing.redaction import redact_url
+from gossip_price.system.loop_thread import LoopThread
 
 _TIMEOUT_S: Final = 10
 
 
 class BoundedProvider:
-    """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid."""
+    """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid.
+
+    It blocks, but uses httpx's asynchronous client, because only that tries a host's addresses
+    concurrently. The blocking client would wait for each unreachable address in turn.
+    """
 
     def __init__(self, url: str) -> None:
         parse_url(url)
@@ -43,10 +48,12 @@ class BoundedProvider:
                 f"cannot use the environment's proxy or CA settings ({type(error).__name__}); check"
                 " HTTPS_PROXY, ALL_PROXY, SSL_CERT_FILE and REQUESTS_CA_BUNDLE"
             ) from None
+        self._loop = LoopThread("chain")
 
     def close(self) -> None:
         """Close the connections."""
-        self._client.close()
+        self._loop.run(self._client.aclose())
+        self._loop.close()
 
     def make_request(self, method: str, params: list[object]) -> dict[str, Any]:
         """Return the decoded response. Raises RpcError if there is no JSON-RPC response."""
@@ -57,17 +64,20 @@ class BoundedProvider:
                 response, body = self._post(request)
             except DISCONNECTS:
                 response, body = self._post(request)
+        except TimeoutError:
+            detail = f"no complete response within {_TIMEOUT_S} s"
+            raise RpcError(Cause.UNAVAILABLE, detail) from None
         except BodyError as error:
             raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.url)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
             if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
                 # A failed TLS handshake through a proxy would stay in the pool for ever.
-                self._client.close()
+                self._loop.run(self._client.aclose())
                 self._client = _make_client(self._tls)
             # Only the operating system's message is certain not to quote the peer.
-            reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
+            reason = f": {describe_failure(error)}" if isinstance(error, httpx.NetworkError) else ""
             detail = redact_url(f"{type(error).__name__}{reason}", self.url)
-            raise RpcError(Cause.UNAVAILABLE, detail + suggest_ca(error)) from None
+            raise RpcError(Cause.UNAVAILABLE, detail) from None
         status = response.status_code
         try:
             decoded = msgspec.json.decode(body)
@@ -79,19 +89,17 @@ class BoundedProvider:
         return decoded
 
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
-        deadline = time.monotonic() + _TIMEOUT_S
-        with self._client.stream("POST", self.url, content=request) as response:
+        return self._loop.run(self._exchange(request))
+
+    async def _exchange(self, request: bytes) -> tuple[httpx.Response, bytes]:
+        async with self._client.stream("POST", self.url, content=request) as response:
             _check_status(response)
-            body = Body(response, BODY_BYTES_MAX)
-            for chunk in response.iter_raw():
-                body.add(chunk)
-                if time.monotonic() > deadline:
-                    raise RpcError(Cause.UNAVAILABLE, f"no complete response within {_TIMEOUT_S} s")
-        return response, body.finish()
+            async with asyncio.timeout(_TIMEOUT_S):
+                return response, await read_body(response, BODY_BYTES_MAX)
 
 
-def _make_client(tls: ssl.SSLContext) -> httpx.Client:
-    return httpx.Client(
+def _make_client(tls: ssl.SSLContext) -> httpx.AsyncClient:
+    return httpx.AsyncClient(
         headers={"content-type": "application/json", "user-agent": USER_AGENT, **ACCEPT_ENCODING},
         verify=tls,
         follow_redirects=True,
@@ -102,10 +110,10 @@ def _make_client(tls: ssl.SSLContext) -> httpx.Client:
     )
 
 
-def _drop_redirect_body(response: httpx.Response) -> None:
+async def _drop_redirect_body(response: httpx.Response) -> None:
     """Keep httpx from reading and decompressing a redirect's body, which it does without limit."""
-    if response.has_redirect_location and isinstance(response.stream, httpx.SyncByteStream):
-        response.stream.close()
+    if response.has_redirect_location and isinstance(response.stream, httpx.AsyncByteStream):
+        await response.stream.aclose()
         response.stream = httpx.ByteStream(b"")
 
 

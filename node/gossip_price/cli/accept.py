@@ -82,10 +82,14 @@ def _find_files(directory: Path) -> list[WaitFiles]:
 
 def _read_member(files: WaitFiles) -> _Member:
     waits = {pair: wait for pair, wait in files.read_state().waits.items() if not wait.is_over}
+    try:
+        saved = files.read_accepted()
+    except WaitFileError as error:
+        # The member ignores such a file too, so it accepts nothing.
+        print(f"gossip-price accept: warning: {error}; an acceptance replaces it", file=sys.stderr)
+        saved = {}
     accepted = {
-        pair: seen
-        for pair, seen in files.read_accepted().items()
-        if pair in waits and waits[pair].is_same(seen)
+        pair: seen for pair, seen in saved.items() if pair in waits and waits[pair].is_same(seen)
     }
     return _Member(files, waits, accepted)
 

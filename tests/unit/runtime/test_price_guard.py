@@ -368,3 +368,12 @@ async def test_acceptance_is_readable_by_the_node_and_follows_no_link(member, tm
         os.umask(umask)
     assert target.read_text() == "{}"
     assert accepted.stat().st_mode & 0o777 == 0o644
+
+
+@pytest.mark.parametrize("content", [b"", b'{"ACME-USD": {"rea', b"\xff\xfe", b"[]"])
+async def test_accept_replaces_a_damaged_file_of_acceptances(member, content, capsys):
+    assert await member.offer(100) == [None]
+    (member.directory / "journal.sqlite.waits.accepted").write_bytes(content)
+    assert member.accept() == member.accept(ACME) == 0
+    assert "accepted is damaged" in capsys.readouterr().err
+    assert await member.offer(100) == [100]

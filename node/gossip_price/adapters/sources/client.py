@@ -114,6 +114,18 @@ class SourceClient:
         self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
     ) -> None:
         """Query the source for `pairs` and add each result to `results` as it arrives."""
+        try:
+            await self._query(pairs, results, observation)
+        finally:  # also when the observation's deadline cancels the query
+            self._recent.record_failures(results)
+
+    def find_covered(self) -> dict[str, SourceError]:
+        """Return the errors of the pairs whose last query reused a quote from before a failure."""
+        return self._recent.find_covered(self._results)
+
+    async def _query(
+        self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
+    ) -> None:
         now_ms = self._clock.now().mono_ms
         self._start_query(tuple(pairs), now_ms)
         # A request for all markets can show which pairs the source lacks.

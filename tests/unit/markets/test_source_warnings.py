@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 import re
 from pathlib import Path
 
@@ -26,6 +27,8 @@ BAND = "ETH-USD: a band from fewer than three sources"
     [
         (USD[:1], 1, {}, []),
         (USD, 2, {}, []),
+        (USD, 3, {}, ["ETH-USD: the pair needs all of its 3 sources"]),
+        (USD, 3, {"minSources": 2}, []),
         (USD + USDT, 4, {"band": True}, []),
         (USD[:2], 2, {}, ["ETH-USD: only two sources"]),
         (USD, 2, {"sources": USD[:2]}, ["ETH-USD: only two sources"]),
@@ -58,6 +61,33 @@ def test_operator_has_one_event_for_each_weakness(sources, min_sources, limits, 
         assert (event["type"], event["reason"]) == ("Warning", "SourcesFragile")
         assert text in event["message"]
     assert make_events(resource, status, status) == []
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_every_price_that_one_outage_stops_has_a_warning(seed):
+    chance = random.Random(seed)  # noqa: S311  # test data
+    names = [f"s{number}" for number in range(chance.randint(3, 6))]
+    sources = [{"name": name, "url": f"https://{name}/{{pair}}", "path": ["p"]} for name in names]
+    converted = {"name": "tether", "url": "https://tether/{pair}", "path": ["p"]}
+    sources.append(converted | {"quotes": {"USD": "USDT"}})
+
+    def make_entry(pair):
+        chosen = chance.sample(names, chance.randint(3, len(names)))
+        return {"name": pair, "sources": chosen, "minSources": len(chosen) - chance.randint(0, 1)}
+
+    published, component, rate = entries = [*map(make_entry, ("AA-USD", "BB-USD", "USDT-USD"))]
+    price = {
+        "sources": sources,
+        "derived": {"BB-AA": ["BB-USD", "AA-USD"]},
+        "components": [component, rate],
+    }
+    spec = parse_network(make_resource({"pairs": [published, "BB-AA", "CC-USD"], "price": price}))
+    warnings = [one for one in review_sources(spec.spec).fragile if "needs all" in one]
+    for entry, role in zip(entries, ("pair", "component", "conversion rate"), strict=True):
+        count = len(entry["sources"])
+        own = [one for one in warnings if one.startswith(f"{entry['name']}: the {role} ")]
+        assert len(own) == (entry["minSources"] == count)
+        assert all(one.endswith(f"`minSources: {count - 1}`") for one in own)
 
 
 def test_derived_band_is_as_fragile_as_its_weakest_component():
@@ -105,16 +135,16 @@ async def test_node_warns_once_about_the_pairs_that_a_source_does_not_list(monke
 
 
 @pytest.mark.parametrize(
-    ("pair", "is_warned"),
+    ("pair", "is_warned", "is_fragile"),
     [
-        ("VAULT-USD", False),
-        ({"name": "VAULT-ETH", "minSources": 1}, False),
-        ({"name": "VAULT-ETH", "minSources": 2}, False),
-        ("VAULT-ETH", True),
-        ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, False),
+        ("VAULT-USD", False, False),
+        ({"name": "VAULT-ETH", "minSources": 1}, False, False),
+        ({"name": "VAULT-ETH", "minSources": 2}, False, True),
+        ("VAULT-ETH", True, True),
+        ({"name": "VAULT-ETH", "sources": ["rpc", "spare", "kraken"]}, False, True),
     ],
 )
-def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_warned):
+def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_warned, is_fragile):
     endpoints = [
         make_chain_source(name, [make_market(0, "VAULT-ETH")]) for name in ("rpc", "spare")
     ]
@@ -126,4 +156,4 @@ def test_spare_endpoint_causes_a_warning_only_where_it_counts_twice(pair, is_war
     assert ["rpc and spare have the same provider" in one for one in dependent] == [
         True
     ] * is_warned
-    assert len(fragile) == ("sources" in pair)  # only two sources
+    assert len(fragile) == is_fragile

@@ -7,7 +7,6 @@ import logging
 import sys
 from collections.abc import Callable
 from contextlib import ExitStack
-from decimal import Decimal, DecimalException
 from functools import partial
 from typing import Any, Final
 
@@ -31,6 +30,7 @@ from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.shared_options import DEFAULT_URL, add_pairs_option, parse_pairs
 from gossip_price.evm.fees import ETHER, GWEI
 from gossip_price.network.keys import KeyFormatError
+from gossip_price.parsing.percentages import parse_percentage
 from gossip_price.parsing.redaction import redact_url
 from gossip_price.ports import SignerError
 from gossip_price.pusher.due import LARGE_MOVE_BP, UpdatePolicy
@@ -270,13 +270,10 @@ def _parse_threshold(parse_value: Callable[[str], int], text: str) -> tuple[list
 
 def parse_percent(text: str) -> int:
     """Convert a percentage such as `0.5` or `0.5%` to basis points. Raises ArgumentTypeError."""
-    try:
-        points = Decimal(text.removesuffix("%")) * 100
-    except DecimalException:
-        points = Decimal(-1)
-    if not points.is_finite() or points < 0 or points != int(points):
+    points = parse_percentage(text if "%" in text else f"{text}%")
+    if points is None:
         raise argparse.ArgumentTypeError(
             f"invalid percentage {text!r}: expected a non-negative number with at most two"
             " decimals, such as 0.5 or 1.25"
         )
-    return int(points)
+    return points

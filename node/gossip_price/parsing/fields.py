@@ -36,6 +36,7 @@ from gossip_price.network.keys import (
 )
 from gossip_price.parsing.durations import COMPACT_PATTERN, parse_duration
 from gossip_price.parsing.empty_sections import omit_empty_sections
+from gossip_price.parsing.percentages import parse_percentage
 from gossip_price.parsing.problems import make_hidden_error
 
 SOURCES_MAX: Final = 32
@@ -46,8 +47,6 @@ NEVER_S: Final = 2**63
 
 _NUMBER_LENGTH_MAX: Final = 40
 _EXPONENT_MAX: Final = 20
-_PERCENT: Final = re.compile(r"\+?([0-9]{0,3})(?:\.([0-9]{0,2})0*)? *%")
-_JUMP: Final = r"^[0-9]{1,7}(\.[0-9]{1,2})?%$"
 _BARE_NUMBER: Final = re.compile(r"[0-9]{1,5}(\.[0-9]{1,5})?")
 _HOST_PORT: Final = r"(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}/?"
 _PROXY: Final = re.compile(rf"https?://([^\s/?#@]+@)?{_HOST_PORT}", re.ASCII)
@@ -55,10 +54,9 @@ _PROXY: Final = re.compile(rf"https?://([^\s/?#@]+@)?{_HOST_PORT}", re.ASCII)
 
 def parse_deviation(value: object) -> int:
     """Convert a percentage string (`1%`) or an integer in basis points to basis points."""
-    points = value if isinstance(value, int) and not isinstance(value, bool) else 0
-    if isinstance(value, str) and (match := _PERCENT.fullmatch(value.strip())):
-        points = int(match.group(1) + (match.group(2) or "").ljust(2, "0"))
-    if 1 <= points <= 10_000:
+    is_integer = isinstance(value, int) and not isinstance(value, bool)
+    points = value if is_integer else parse_percentage(value)
+    if isinstance(points, int) and 1 <= points <= 10_000:
         return points
     if isinstance(value, str | float) and _BARE_NUMBER.fullmatch(str(value)):
         raise ValueError(
@@ -69,8 +67,7 @@ def parse_deviation(value: object) -> int:
 
 
 def _parse_jump(value: object) -> int:
-    is_percentage = isinstance(value, str) and re.fullmatch(_JUMP, value)
-    if is_percentage and (points := int(Decimal(str(value).removesuffix("%")) * 100)):
+    if points := parse_percentage(value):
         return points
     raise ValueError("a percentage from 0.01% to 9999999%, such as 400%")
 
@@ -192,14 +189,16 @@ Deviation = Annotated[
             "minimum": 1,
             "maximum": 10_000,
             "maxLength": 8,
-            "pattern": r"^[0-9]{1,3}(\.[0-9]{1,2})?%$",
+            "pattern": r"^[0-9]{1,3}(\.[0-9]{1,2})? ?%$",
         }
     ),
 ]
 Jump = Annotated[
     int,
     BeforeValidator(_parse_jump),
-    WithJsonSchema({"type": "string", "maxLength": 11, "pattern": _JUMP}),
+    WithJsonSchema(
+        {"type": "string", "maxLength": 12, "pattern": r"^[0-9]{1,7}(\.[0-9]{1,2})? ?%$"}
+    ),
 ]
 Name = Annotated[
     StrictStr, Field(pattern=r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", min_length=1, max_length=63)

@@ -24,6 +24,7 @@ from pydantic import (
 
 from gossip_price.markets.source_mapping import SecretKey
 from gossip_price.parsing.fields import Interval, Listed, Name, Pair, Part, Text
+from gossip_price.parsing.percentages import parse_percentage
 from gossip_price.parsing.problems import Problem, make_hidden_error
 from gossip_price.parsing.signer_uri import SignerUri, SignerUriError
 from gossip_price.spec.keys import KEY_FORMATS, AddressText, SignerText
@@ -50,13 +51,13 @@ _FEE_FORMAT: Final = (
 FORMATS: Final[Mapping[str, tuple[str, str]]] = {
     "contract": KEY_FORMATS["address"],
     "deviation": (
-        "^(100|[0-9]{1,2}([.][0-9]{1,2})?)%$",
+        "^(100|[0-9]{1,2}([.][0-9]{1,2})?) ?%$",
         "a percentage from 0% to 100% with at most two decimals, such as 0.5%",
     ),
     "maxFee": _FEE_FORMAT,
     "largeMoveMaxFee": _FEE_FORMAT,
     "largeMove": (
-        "^(100|[1-9][0-9]?([.][0-9]{1,2})?|0[.](0[1-9]|[1-9][0-9]?))%$",
+        "^(100|[1-9][0-9]?([.][0-9]{1,2})?|0[.](0[1-9]|[1-9][0-9]?)) ?%$",
         "a percentage from 0.01% to 100% with at most two decimals, such as 5%",
     ),
 }
@@ -90,6 +91,16 @@ def _require_format(field: str) -> BeforeValidator:
     return BeforeValidator(check)
 
 
+def _require_percentage(field: str, least_bp: int) -> BeforeValidator:
+    def check(value: object) -> str:
+        points = parse_percentage(value)
+        if points is None or not least_bp <= points <= 10_000:
+            raise ValueError(FORMATS[field][1])
+        return "".join(str(value).split())  # it becomes an option of `push`
+
+    return BeforeValidator(check)
+
+
 def _check_name(name: str) -> str:
     if re.search(RESERVED_PATTERN, name):
         raise make_hidden_error(RESERVED_MESSAGE, is_sentence=True)
@@ -106,7 +117,7 @@ def _check_reference(value: object) -> object:
 _Reference = Annotated[SecretKey, BeforeValidator(_check_reference)]
 _Pairs = Annotated[tuple[Pair, ...], Listed, Field(max_length=PUSHED_PAIRS_MAX)]
 _SHORT: Final[Any] = Field(json_schema_extra={"maxLength": 100})
-_Deviation = Annotated[str, _require_format("deviation"), _SHORT]
+_Deviation = Annotated[str, _require_percentage("deviation", 0), _SHORT]
 
 
 class WalletPart(Part):
@@ -237,7 +248,7 @@ class PusherPart(PodPart):
         description="Maximum fee per gas that replaces `maxFee` when a price has moved by"
         " `largeMove`, such as `1000gwei`. By default, `maxFee` applies to all updates.",
     )
-    large_move: Annotated[str, _require_format("largeMove"), _SHORT] | None = Field(
+    large_move: Annotated[str, _require_percentage("largeMove", 1), _SHORT] | None = Field(
         default=None,
         description="Difference from the contract's price at which `largeMoveMaxFee` applies."
         " Defaults to 5%.",

@@ -71,8 +71,7 @@ POD_PARTS: Final = (
     "nodes", "bootstrap", "postgres.managed", "migration", "backup", "pushers[]", "readReplicas",
 )  # fmt: skip
 _PERCENTAGE_RULE: Final = _rule(
-    "type(self) in [int] || (double(self.replace('%', '')) > 0.0 &&"
-    " double(self.replace('%', '')) <= 100.0)",
+    "type(self) in [int] || [double(self.replace('%', '').trim())].all(n, n > 0.0 && n <= 100.0)",
     "must be a percentage from 0.01% to 100%, or basis points from 1 to 10000",
 )
 _DURATION_RULE: Final = _rule(

@@ -13,7 +13,7 @@ Counts are comparable between runs, but times and CPU use are noisy. Ratios are 
 because both versions run at the same time under the same background load.
 
 The last release runs alongside unless `--alone`, `--against` or `--transport` is given. That needs
-the git history. The two default runs fail above `RATIO_LIMITS` or `CPU_TARGETS`.
+the git history. The two default runs fail above `RATIO_LIMITS`.
 """
 
 from __future__ import annotations
@@ -63,8 +63,6 @@ PEAK_RSS_FIGURE: Final = "peak RSS of any node, MB"
 CPU_FIGURE: Final = "CPU per node, % of a core"
 #: Limits for the default runs, as ratios to the last release. What exceeds 1 allows for noise.
 RATIO_LIMITS: Final = {PEAK_RSS_FIGURE: 1.05, CPU_FIGURE: 1.1}
-#: Lower limits on CPU by (last release, round interval). They lapse with the next release.
-CPU_TARGETS: Final = {("ebe87a11", 5): 0.9, ("ebe87a11", 60): 0.75}
 
 _CPU: Final = "process_cpu_seconds_total"
 _RSS: Final = "process_resident_memory_bytes"
@@ -339,8 +337,7 @@ def choose_limits(options: argparse.Namespace) -> dict[str, float]:
     is_default_network = (options.nodes, options.pairs) == (DEFAULT_NODES, DEFAULT_PAIRS)
     if not is_default_network or options.seconds < DEFAULT_RUNS.get(options.interval, math.inf):
         return {}
-    cpu_limit = CPU_TARGETS.get((LAST_RELEASE, options.interval), RATIO_LIMITS[CPU_FIGURE])
-    return RATIO_LIMITS | {CPU_FIGURE: cpu_limit}
+    return RATIO_LIMITS
 
 
 def run_beside_last_release(runs: Sequence[argparse.Namespace]) -> None:

@@ -185,23 +185,18 @@ def test_compacted_prices_restore_once_however_often_they_are_loaded(server):
     assert read_tables() == before
 
 
-def test_server_of_the_last_release_keeps_its_keys_through_an_upgrade(server, outside, monkeypatch):
+def test_server_of_the_last_release_keeps_its_keys_through_an_upgrade(server, outside):
     shutil.rmtree(server.clone)
     extract_release(LAST_RELEASE, server.clone)
     server.rename_default_project()
     server.avoid_defaults()
     (server.home / "manifest.yaml").write_text(outside.read_manifest(5))
-    with monkeypatch.context() as older:
-        # The release needs the Python that it was written for, which is its Dockerfile's default.
-        older.delenv("PYTHON_IMAGE", raising=False)
-        if base := os.environ.get("OLDER_PYTHON_IMAGE"):
-            older.setenv("PYTHON_IMAGE", base)
-        server.run(read_block("Check the sources", edits={"./manage sources": "./manage init"}))
-        # A server that 0.7.0 created keeps the default project through every upgrade.
-        server.run("sed -i /COMPOSE_PROJECT_NAME/d .env")
-        server.wait_for_status("\nhealthy")
-        entry = server.run("./manage keys 2>/dev/null")
-        saved = read_archive(server.back_up())
+    server.run(read_block("Check the sources", edits={"./manage sources": "./manage init"}))
+    # A server that 0.7.0 created keeps the default project through every upgrade.
+    server.run("sed -i /COMPOSE_PROJECT_NAME/d .env")
+    server.wait_for_status("\nhealthy")
+    entry = server.run("./manage keys 2>/dev/null")
+    saved = read_archive(server.back_up())
 
     shutil.rmtree(server.clone / "node")
     server.pull()

@@ -137,17 +137,3 @@ async def test_table_advances_if_the_event_stream_stays_silent(
         while await newest.text_content() == before:
             async with page.expect_request_finished(lambda one: "/prices/latest" in one.url):
                 await page.clock.fast_forward(10_000)
-
-
-@pytest.mark.parametrize("node", [{"pairs": 3}], indirect=True)
-async def test_outage_shows_with_a_node_that_names_no_pairs(
-    node: FakeNode, open_page: OpenPage
-) -> None:
-    node.stopped = {node.pairs[1]: 4000}
-    page = await open_page("about:blank")
-    network = await (await page.request.get(f"http://{node.address}/api/v1/network")).json()
-    for fault in network["faults"]:
-        del fault["pairs"], fault["missing"]
-    await page.route("**/api/v1/network", lambda route: route.fulfill(json=network))
-    await page.goto(node.url)
-    await expect_text(page, "#notices", "Price overdue.")

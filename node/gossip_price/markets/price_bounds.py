@@ -223,7 +223,7 @@ def _describe_limit(limit: tuple[str, object]) -> str:
 
 
 def format_limits(bounds: PriceBounds) -> dict[str, object]:
-    """Return the limits that are set, as JSON values. Released nodes reject the newer names."""
+    """Return the limits that are set, as JSON values."""
     limits: dict[str, object] = {}
     for name, value in bounds._asdict().items():
         if isinstance(value, Decimal):

@@ -12,14 +12,12 @@ from e2e.cluster import open_cluster
 from e2e.external_verifier import verify_database
 from e2e.network import INTERVAL_S, make_network, open_network
 from e2e.price_feed import make_feed, make_source
-from e2e.programs import attempt, run
+from e2e.programs import run
 from e2e.release import CHART, NAME, NAMESPACE
 from e2e.rounds import check_no_round_lost, find_missing, get_round
 from e2e.suite_name import NAME as SUITE
 from e2e.waiting import eventually
 from support.kube.upgrade_wait import read_rollback
-from support.manual import read_block
-from support.sources.rpc_provider import make_chain_source, make_market
 
 pytestmark = pytest.mark.long
 
@@ -39,8 +37,7 @@ def cluster(tmp_path_factory):
 
 
 def build_images(source, tag):
-    # The release needs the Python that it was written for, which its Dockerfiles name by default.
-    base = os.environ.get("OLDER_PYTHON_IMAGE")
+    base = os.environ.get("PYTHON_IMAGE")
     options = ("--build-arg", f"PYTHON_IMAGE={base}") if base else ()
     for part in ("node", "operator"):
         image = f"{images.REPOSITORY}/{part}:{tag}"
@@ -124,39 +121,6 @@ def test_upgrade_and_the_documented_rollback_lose_no_round(cluster, old_chart, n
     assert network.read_identities() == identities
     assert network.get_document() == document
     assert verify_database(network.database, document, tmp_path)["proven"]
-
-
-def test_documented_check_finds_a_pair_that_must_name_its_sources(cluster, network):
-    def check():
-        image = {"ghcr.io/gossip-price/node:0.9.0": str(images.NODE)}
-        block = read_block("../UPGRADING.md", "Check your sources", 1, image)
-        script = block.replace("kubectl ", f"kubectl -n {network.namespace} ")
-        done = attempt("sh", "-c", script, environ={"KUBECONFIG": str(cluster.kubeconfig)})
-        return done.stdout + done.stderr
-
-    network.kubectl("create", "secret", "generic", "paid", "--from-literal=token=abc")
-    feed = make_source("feed") | {
-        "headers": {"X-Key": {"secret": {"name": "paid", "key": "token"}}}
-    }
-    contract = make_chain_source("rpc", [make_market(0, "ETH-USD")])
-    contract["url"] = feed["url"].partition("/v2/")[0]  # it is no JSON-RPC endpoint, and so is down
-    pair = {"name": "ETH-USD", "minSources": 1}
-    network.apply(make_network(pairs=[pair], price={"sources": [feed, contract]}))
-    network.wait()
-    before = read_pods(network)
-    output = check()
-    assert "ETH-USD  NO PRICE: settings" in output
-    assert "exit code 1" in output
-    assert read_pods(network) == before
-
-    network.patch_spec(pairs=[pair | {"sources": ["feed"]}])
-    network.wait()
-    output = check()
-    assert "from 1 source" in output
-    assert "exit code" not in output
-    deploy(cluster, CHART, images.NODE.tag)
-    network.wait_for_upgrade()
-    network.database.wait_for_price(after=int(time.time()))
 
 
 def test_stop_survives_an_upgrade(cluster, network):

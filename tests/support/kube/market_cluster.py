@@ -29,8 +29,8 @@ class MarketCluster(PricingCluster):
         self.observations, self.signed = {}, {}
         #: The pairs that were signed at a wrong price, and those that a round left unsigned.
         self.wrong, self.unsigned = set(), set()
-        #: The nodes whose image reports no observations, and each node's failing sources.
-        self.older, self.failing = set(), defaultdict(dict)
+        #: Each node's failing sources.
+        self.failing = defaultdict(dict)
         self._pods = {}
 
     def query(self, number):
@@ -74,7 +74,7 @@ class MarketCluster(PricingCluster):
                 changes["prices"] = tuple(
                     LastPrice(p, f"{price:f}", at, 4, at) for p, price in signed
                 )
-            if health.priced is not None and number not in self.older:
+            if health.priced is not None:
                 prices = self.read_observations(number).items()
                 changes["observations"] = {pair: f"{price:f}" for pair, price in prices}
                 changes["failing_sources"] = self.failing[number]

@@ -1,8 +1,6 @@
 """Generated settings for one price, with exchanges, contracts, spare endpoints and conversions.
 
-The real source code observes them on a simulated clock. HTTP and the contracts are imitated. This
-module also runs with the last release: `python -m support.sources.generated_tables N` prints the
-prices of N seeds as JSON.
+The real source code observes them on a simulated clock. HTTP and the contracts are imitated.
 """
 
 from __future__ import annotations
@@ -10,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import json
 import random
-import sys
 from contextlib import aclosing
 from dataclasses import dataclass
 from fractions import Fraction
@@ -120,7 +117,7 @@ class Case:
             self.feeds.append(Feed(f"rpc{len(self.feeds)}", address, {pair: answers}, function))
 
     def _draw_limits(self, pair):
-        """Return limits that the last release also accepts in GP_PRICE_BOUNDS."""
+        """Return limits for GP_PRICE_BOUNDS."""
         rng = self.rng
         names = [feed.name for feed in self.feeds if pair in feed.answers]
         limits = {}
@@ -189,8 +186,3 @@ class Case:
             "eth_getBlockByNumber": {"number": hex(self._round + 1), "timestamp": hex(self._now_s)},
             "eth_call": f"0x{int(price * ONE):064x}",
         }[method]
-
-
-if __name__ == "__main__":
-    cases = map(Case, range(int(sys.argv[1])))
-    print(json.dumps([[case.observe(), case.observe(restarts=True)] for case in cases]))

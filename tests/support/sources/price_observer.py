@@ -44,12 +44,9 @@ def make_observer(*sources: Source, min_sources: int = 1, **options: Any) -> Htt
         "clock": (clock := options.get("clock") or ManualClock(NOW_S * 1_000 + 999)),
         "jitter": lambda: 0.5,
         "sleep": Pauses(clock),
+        "pool_seed": POOL_SEED,
     }
-    # This also runs with the last release's code, which has no argument for a seed.
-    with (
-        patch.object(observer_module, "make_tls", _make_tls),
-        patch.object(observer_module, "_OWN_POOL_SEED", POOL_SEED, create=True),
-    ):
+    with patch.object(observer_module, "make_tls", _make_tls):
         return HttpPriceSource(sources, min_sources=min_sources, **given | options)
 
 

@@ -68,8 +68,6 @@ export function getNow(state) {
 /** Take a /network response. A member's `state` then includes what the node knows before heartbeats do. */
 export function setNetwork(state, network) {
   setClock(state, network.now);
-  // While members upgrade, one address can serve this page and the responses of an older node.
-  network.faults = network.faults.map((fault) => ({ pairs: [], missing: [], ...fault }));
   const missing = new Set(network.faults.flatMap((fault) => fault.missing));
   for (const member of network.members) {
     if (isOffline(member)) continue;

@@ -223,14 +223,6 @@ async def test_only_leaving_simulated_prices_is_exempt(was, becomes, count):
     assert cluster.restarts == ONE_BY_ONE[:count]
 
 
-@pytest.mark.parametrize("older", [{0, 1, 2, 3}, {1, 2, 3}])
-async def test_images_without_observations_are_not_compared(older):
-    cluster = await start(CENTS)
-    cluster.older = older
-    cluster.edit(GOOD)
-    assert (await cluster.run(5)).is_ready
-
-
 async def test_only_member_is_not_compared():
     cluster = await start(CENTS, nodes={"count": 1}, consensus={"minimumSigners": 1})
     cluster.edit(GOOD)

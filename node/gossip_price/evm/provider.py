@@ -65,15 +65,14 @@ class BoundedProvider:
             except DISCONNECTS:
                 response, body = self._post(request)
         except TimeoutError:
+            self._replace_client()
             detail = f"no complete response within {_TIMEOUT_S} s"
             raise RpcError(Cause.UNAVAILABLE, detail) from None
         except BodyError as error:
             raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.url)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
-            if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
-                # A failed TLS handshake through a proxy would stay in the pool for ever.
-                self._loop.run(self._client.aclose())
-                self._client = _make_client(self._tls)
+            if isinstance(error, httpx.ConnectError):
+                self._replace_client()
             # Only the operating system's message is certain not to quote the peer.
             reason = f": {describe_failure(error)}" if isinstance(error, httpx.NetworkError) else ""
             detail = redact_url(f"{type(error).__name__}{reason}", self.url)
@@ -88,14 +87,21 @@ class BoundedProvider:
             raise ResponseError(Cause.UNAVAILABLE, detail)
         return decoded
 
+    def _replace_client(self) -> None:
+        """Drop all connections. A failed TLS handshake through a proxy would stay in the pool."""
+        self._loop.run(self._client.aclose())
+        self._client = _make_client(self._tls)
+
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
         return self._loop.run(self._exchange(request))
 
     async def _exchange(self, request: bytes) -> tuple[httpx.Response, bytes]:
-        async with self._client.stream("POST", self.url, content=request) as response:
+        async with (
+            asyncio.timeout(_TIMEOUT_S),
+            self._client.stream("POST", self.url, content=request) as response,
+        ):
             _check_status(response)
-            async with asyncio.timeout(_TIMEOUT_S):
-                return response, await read_body(response, BODY_BYTES_MAX)
+            return response, await read_body(response, BODY_BYTES_MAX)
 
 
 def _make_client(tls: ssl.SSLContext) -> httpx.AsyncClient:
@@ -105,7 +111,7 @@ def _make_client(tls: ssl.SSLContext) -> httpx.AsyncClient:
         follow_redirects=True,
         max_redirects=3,
         event_hooks={"response": [_drop_redirect_body]},
-        timeout=_TIMEOUT_S,
+        timeout=None,  # noqa: S113  # httpx's timeout is per read; the caller limits the request
         limits=httpx.Limits(keepalive_expiry=30),
     )
 

@@ -48,3 +48,13 @@ def test_refused_connection_is_named():
         url = f"http://127.0.0.1:{unused.getsockname()[1]}"
         with closing(BoundedProvider(url)) as provider, pytest.raises(RpcError, match="refused"):
             provider.make_request("eth_chainId", [])
+
+
+def test_silent_endpoint_times_out(monkeypatch):
+    monkeypatch.setattr("gossip_price.evm.provider._TIMEOUT_S", 0.05)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
+        with closing(BoundedProvider(url)) as provider:
+            for _ in range(2):
+                with pytest.raises(RpcError, match="no complete response"):
+                    provider.make_request("eth_chainId", [])

@@ -3,7 +3,9 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
-const read = (path) => readFileSync(require.resolve(path), "utf8");
+const locate = (path) => require.resolve(path.replace("@chainlink/contracts/", "./vendor/chainlink-contracts/"));
+const read = (path) => readFileSync(locate(path), "utf8");
+const CHAINLINK = "@chainlink/contracts/src/v0.8/shared/interfaces/AggregatorV2V3Interface.sol";
 const PYTH = ["IPyth", "PythAggregatorV3", "PythUtils"].map((name) => `@pythnetwork/pyth-sdk-solidity/${name}.sol`);
 const sources = {
   "Fixtures.sol": { content: read("./Fixtures.sol") },
@@ -11,7 +13,7 @@ const sources = {
   "Consumers.sol": { content: read("./Consumers.sol") },
   "Shop.sol": { content: read("../../docs/consumers/contracts.md").match(/```solidity\n(.*?)```/s)[1] },
   "Till.sol": { content: read("../../docs/pyth.md").match(/```solidity\n(.*?)```/s)[1] },
-  ...Object.fromEntries(PYTH.map((name) => [name, { content: read(name) }])),
+  ...Object.fromEntries([CHAINLINK, ...PYTH].map((name) => [name, { content: read(name) }])),
 };
 const selection = Object.keys(sources).map((name) => [name, { "*": ["abi", "evm.bytecode.object"] }]);
 const input = { language: "Solidity", sources, settings: { outputSelection: Object.fromEntries(selection) } };
@@ -40,7 +42,6 @@ for (const [name, path] of Object.entries(PUBLISHED)) {
   const { abi, bytecode } = require(path);
   compiled[name] = { abi, bytecode: bytecode.object ?? bytecode }; // Foundry's artifacts nest the code
 }
-compiled.AggregatorV2V3Interface = { abi: require("@chainlink/contracts/abi/v0.8/AggregatorV2V3Interface.json") };
 // viem does not export the bytecode from its package root.
 const { multicall3Bytecode } = await import("./node_modules/viem/_esm/constants/contracts.js");
 compiled.Multicall3 = { abi: [], bytecode: multicall3Bytecode };

@@ -66,6 +66,7 @@ def test_feed_answers_every_function_of_chainlinks_interface(anvil, oracle) -> N
     found = {
         one["name"]: getattr(feed.functions, one["name"])(*[round_] * len(one["inputs"])).call()
         for one in feed.abi
+        if one["type"] == "function"
     }
     assert found == {
         "decimals": 18,

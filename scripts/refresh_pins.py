@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 import sys
 import tempfile
+import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
@@ -31,12 +32,22 @@ REQUIREMENTS: Final = (
     "pyproject.toml",
     "scripts/website/requirements.txt",
     "tests/foundry/slither-requirements.txt",
+    "tests/support/api/generator-requirements.txt",
 )
 _TOOLS: Final = ("uv", *SBOM_TOOLS)
 #: libp2p needs miniupnpc. This release has no source, and no wheel after Python 3.13.
 _INSTALLABLE: Final = "miniupnpc!=2.3.5"
-#: Slither declares an older web3, but is installed without it: see its requirements file.
-_OVERRIDE: Final = "web3>=8,<9"
+
+
+def list_overrides() -> list[str]:
+    """Return the bounds that replace those of the tools that are installed with --no-deps.
+
+    Slither declares an older web3, and openapi-python-client an older httpx. An override also
+    replaces the project's own bounds, so it repeats them.
+    """
+    extras = tomllib.loads(Path("pyproject.toml").read_text())["project"]["optional-dependencies"]
+    httpx = [line for lines in extras.values() for line in lines if re.match(r"httpx[<=>]", line)]
+    return ["web3>=8,<9", *httpx]
 
 
 def resolve(previous: str, packages: Sequence[str]) -> str | None:
@@ -48,7 +59,7 @@ def resolve(previous: str, packages: Sequence[str]) -> str | None:
     with tempfile.TemporaryDirectory() as directory:
         tools, override, pins = (Path(directory, name) for name in ("tools", "override", "pins"))
         tools.write_text("\n".join([*_TOOLS, _INSTALLABLE]))
-        override.write_text(_OVERRIDE)
+        override.write_text("\n".join(list_overrides()))
         pins.write_text(previous)  # uv keeps the versions in its output file, except for upgrades
         is_resolved = install_uv() and run_module(
             *("uv", "pip", "compile", *REQUIREMENTS, str(tools), "--all-extras", *_TARGET),

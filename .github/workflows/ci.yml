@@ -16,22 +16,22 @@ concurrency:
 # As in .ci/run, a timeout only ends a job that hangs. Each allows at least the sum of its steps there.
 jobs:
   lint:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 25
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make lint
 
   javascript:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 80
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make test-js
       - run: make test-chain MARKERS=
@@ -41,18 +41,18 @@ jobs:
       - run: git diff --exit-code
 
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 145
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make test
       - run: make test-slow
       - run: make test-sim
 
   interop:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
@@ -62,7 +62,7 @@ jobs:
           cache-dependency-path: tests/interop/gopeer/go.sum
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make test-interop MARKERS=
 

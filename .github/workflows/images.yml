@@ -22,8 +22,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - { arch: amd64, runner: ubuntu-24.04 }
-          - { arch: arm64, runner: ubuntu-24.04-arm }
+          - { arch: amd64, runner: ubuntu-26.04 }
+          - { arch: arm64, runner: ubuntu-26.04-arm }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 40
     env:
@@ -62,19 +62,19 @@ jobs:
   release:
     if: github.ref_type == 'tag'
     needs: [build, tests]
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 30
     permissions:
       contents: write
       packages: write
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
       - uses: azure/setup-helm@v5
-        with: { version: v3.19.0 }
+        with: { version: v4.3.3 }
       - uses: actions/download-artifact@v8
         with:
           pattern: build-*

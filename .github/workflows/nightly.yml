@@ -14,17 +14,17 @@ jobs:
     with: { markers: long, helm: v3.17.0 } # the oldest supported Helm
 
   test-long-alerts:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make test-slow MARKERS=long
 
   # The oldest supported Python, Node.js and PostgreSQL. Nodes accept PostgreSQL 13; `up` needs 14.
   oldest:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-24.04 # the image of 26.04 has no conda
     timeout-minutes: 100
     steps:
       - uses: actions/checkout@v7
@@ -43,19 +43,19 @@ jobs:
         env: { TEST_POSTGRES: /opt/postgresql-13/bin }
 
   test-explore:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make test-explore
 
   break-rules:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make break-rules

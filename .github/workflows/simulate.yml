@@ -13,7 +13,7 @@ permissions:
 
 jobs:
   seeds:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 350
     strategy:
       fail-fast: false
@@ -21,7 +21,7 @@ jobs:
         part: [0, 1, 2, 3]
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       # The first seed is derived from the run number, so each night tests new seeds.
       - run: make sim SEEDS=$((${SEEDS:-100000} / 4)) FIRST=$(((RUN * 4 + PART) * 25000))
@@ -32,11 +32,11 @@ jobs:
 
   # Finds state that grows over weeks. Signatures are fake, so this job does not test safety.
   month:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make .venv/.ready
       - run: .venv/bin/gossip-price simulate --seed "$RUN" --for 30d --interval 10m --members 4 --cheap
@@ -44,10 +44,10 @@ jobs:
           RUN: ${{ github.run_number }}
 
   mutants:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make mutants

@@ -11,14 +11,14 @@ concurrency:
 
 jobs:
   build:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 15
     permissions: { contents: read, pages: read }
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with: { node-version: 26 }
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - id: pages
         uses: actions/configure-pages@v6
@@ -31,7 +31,7 @@ jobs:
 
   publish:
     needs: build
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 15
     permissions: { pages: write, id-token: write }
     environment:

@@ -10,7 +10,7 @@ permissions:
 # These jobs detect drift at the real exchanges. No test suite contacts them.
 jobs:
   cross-check:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 20
     env:
       # A failure of one of these fails the job. The other presets are only compared when they
@@ -19,7 +19,7 @@ jobs:
       GP_SOURCES: coinbase,coinbase-exchange,kraken,binance,bitstamp,okx,bitget,gate,mexc,htx,kucoin,cryptocom,bitfinex,gemini
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make .venv/.ready
       - name: Endpoints for one market
@@ -35,10 +35,10 @@ jobs:
           --pairs JUP-USD,MNT-USD,RON-USD,CELO-USD,DYDX-USD,DOGE-USD,ATOM-USD,ALGO-USD,PAXG-USD
 
   symbols:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: { python-version-file: .python-version }
       - run: make check-symbols

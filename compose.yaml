@@ -69,6 +69,7 @@ services:
     network_mode: none
 
   postgres:
+    # Stays at 17, because another major version cannot open an existing volume.
     image: ${POSTGRES_IMAGE:-postgres:17}
     environment:
       POSTGRES_PASSWORD: administrator

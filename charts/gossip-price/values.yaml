@@ -24,7 +24,7 @@ nodeImage:
   # -- Pull policy for all of a network's pods, including Postgres.
   pullPolicy: IfNotPresent
 
-# -- Default image for a managed Postgres.
+# -- Default image for a managed Postgres. It stays at 17, because another major version cannot open existing volumes.
 postgresImage: postgres:17
 
 # -- Pull Secrets for the operator image, in the release namespace, as `- name: …` entries.

@@ -239,7 +239,8 @@ def replace_placeholders(source: Path, release: Release) -> None:
     readme.write_text(
         "# gossip-price Helm chart\n\nInstall the operator and the `PriceNetwork` CRD:\n\n"
         f"    helm install gossip-price {release.chart} --version {release.version} \\\n"
-        "      --namespace gossip-price-system --create-namespace --wait\n"
+        "      --namespace gossip-price-system --create-namespace --wait \\\n"
+        "      $(helm version --short | grep -q '^v3' || echo --server-side=false --wait=legacy)\n"
         + heading
         + sections.replace("](../../", f"]({release.files_url}/")
     )

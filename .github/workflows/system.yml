@@ -77,6 +77,7 @@ jobs:
         with: { go-version: stable, cache: false }
       - uses: azure/setup-helm@v5
         with: { version: "${{ inputs.helm }}" }
+      - uses: mamba-org/setup-micromamba@v3 # installs the other major version of Helm
       # envtest provides an API server without a cluster. It lacks kube-controller-manager, which
       # runs the garbage collector.
       - name: API server

@@ -19,6 +19,19 @@ CASES: Final = sorted(path.name.partition(".")[0] for path in GOLDEN.glob("*.val
 REMEDY: Final = "these tests need helm 3.17 or later on PATH: https://helm.sh/docs/intro/install/"
 
 
+def find_helm(major: int) -> Path:
+    """Return a Helm of this major version: the one on PATH, or else conda-forge's, in build/."""
+    if helm("version", "--short").startswith(f"v{major}."):
+        return Path(str(shutil.which("helm")))
+    prefix = CHART.parents[1] / "build" / f"helm-{major}"
+    if not (prefix / "bin/helm").exists():
+        assert shutil.which("micromamba"), f"install micromamba, which provides Helm {major}"
+        options = ("--yes", "--quiet", "--prefix", str(prefix), "--channel", "conda-forge")
+        command = ["micromamba", "create", *options, f"kubernetes-helm={major}"]
+        subprocess.run(command, check=True, timeout=600)
+    return prefix / "bin/helm"
+
+
 def run_helm(*arguments: str, kubeconfig: Path | None = None) -> subprocess.CompletedProcess[str]:
     """Run helm and return its output and exit code without checking them."""
     program = shutil.which("helm")

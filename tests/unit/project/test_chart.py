@@ -134,3 +134,12 @@ def test_chart_version_matches_package_version() -> None:
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
     version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
     assert chart["version"] == chart["appVersion"] == version
+
+
+def test_documented_installs_and_upgrades_have_the_options_for_helm_4() -> None:
+    options = "$(helm version --short | grep -q '^v3' || echo --server-side=false --wait=legacy)"
+    pages = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), CHART / "README.md"]
+    text = "\n".join(page.read_text() for page in pages).replace("\\\n", "")
+    commands = re.findall(r"^ *helm (?:install|upgrade) .*", text, re.MULTILINE)
+    assert commands
+    assert [command for command in commands if not command.endswith(options)] == []

@@ -21,6 +21,7 @@ from support.kube.helm import (
     MONITORING,
     helm,
     read,
+    read_major,
     render,
     render_case,
     render_golden,
@@ -255,9 +256,11 @@ async def test_network_survives_upgrade_uninstall_and_reinstall(
 ) -> None:
     kubeconfig = cluster.write_kubeconfig("person")
     where = ("--namespace", api.namespace)
+    client_side = ("--server-side=false",) if read_major() > 3 else ()
 
-    def run(*arguments: str) -> str:
-        return helm(*arguments, *where, kubeconfig=kubeconfig)
+    def run(verb: str, *arguments: str) -> str:
+        options = () if verb == "uninstall" else client_side
+        return helm(verb, *arguments, *options, *where, kubeconfig=kubeconfig)
 
     chart = tmp_path / "gossip-price"
     shutil.copytree(CHART, chart)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -19,9 +20,14 @@ CASES: Final = sorted(path.name.partition(".")[0] for path in GOLDEN.glob("*.val
 REMEDY: Final = "these tests need helm 3.17 or later on PATH: https://helm.sh/docs/intro/install/"
 
 
+def read_major() -> int:
+    """Return the major version of the Helm on PATH."""
+    return int(helm("version", "--short").removeprefix("v").partition(".")[0])
+
+
 def find_helm(major: int) -> Path:
     """Return a Helm of this major version: the one on PATH, or else conda-forge's, in build/."""
-    if helm("version", "--short").startswith(f"v{major}."):
+    if read_major() == major:
         return Path(str(shutil.which("helm")))
     prefix = CHART.parents[1] / "build" / f"helm-{major}"
     if not (prefix / "bin/helm").exists():
@@ -69,7 +75,8 @@ def render_golden(case: str) -> str:
     """Render a scenario for its golden file. `everything` also gets the Prometheus CRDs."""
     kinds = ("PodMonitor", "PrometheusRule") if case == "everything" else ()
     known = [word for kind in kinds for word in ("--api-versions", f"{MONITORING}/{kind}")]
-    return render_case(case, *known)
+    # Helm 4 keeps the blank lines at the end of a document, and Helm 3 does not.
+    return re.sub(r"\n+(?=---\n|\Z)", "\n", render_case(case, *known))
 
 
 def read(text: str) -> list[dict[str, Any]]:

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-import asyncio
 import itertools
 import os
 import ssl
+import time
 from typing import Any, Final
 
 import httpx
@@ -16,25 +16,22 @@ from gossip_price.adapters.http_body import (
     BODY_BYTES_MAX,
     DISCONNECTS,
     USER_AGENT,
+    Body,
     BodyError,
     parse_retry_after_s,
-    read_body,
 )
-from gossip_price.adapters.http_client import make_standard_tls
-from gossip_price.adapters.node_api import describe_failure, parse_url
+from gossip_price.adapters.http_client import make_standard_tls, suggest_ca
+from gossip_price.adapters.node_api import parse_url
 from gossip_price.adapters.rpc_errors import Cause, ResponseError, RpcError
 from gossip_price.parsing.redaction import redact_url
-from gossip_price.system.loop_thread import LoopThread
 
 _TIMEOUT_S: Final = 10
+#: For each of a host's addresses, which are tried in turn. It allows for two lost packets.
+_CONNECT_TIMEOUT_S: Final = 4
 
 
 class BoundedProvider:
-    """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid.
-
-    It blocks, but uses httpx's asynchronous client, because only that tries a host's addresses
-    concurrently. The blocking client would wait for each unreachable address in turn.
-    """
+    """Retries only after a disconnect. Raises ValueError if the URL or environment is invalid."""
 
     def __init__(self, url: str) -> None:
         parse_url(url)
@@ -48,12 +45,10 @@ class BoundedProvider:
                 f"cannot use the environment's proxy or CA settings ({type(error).__name__}); check"
                 " HTTPS_PROXY, ALL_PROXY, SSL_CERT_FILE and REQUESTS_CA_BUNDLE"
             ) from None
-        self._loop = LoopThread("chain")
 
     def close(self) -> None:
         """Close the connections."""
-        self._loop.run(self._client.aclose())
-        self._loop.close()
+        self._client.close()
 
     def make_request(self, method: str, params: list[object]) -> dict[str, Any]:
         """Return the decoded response. Raises RpcError if there is no JSON-RPC response."""
@@ -64,19 +59,17 @@ class BoundedProvider:
                 response, body = self._post(request)
             except DISCONNECTS:
                 response, body = self._post(request)
-        except TimeoutError:
-            self._replace_client()
-            detail = f"no complete response within {_TIMEOUT_S} s"
-            raise RpcError(Cause.UNAVAILABLE, detail) from None
         except BodyError as error:
             raise RpcError(Cause.UNAVAILABLE, redact_url(str(error), self.url)) from None
         except (httpx.HTTPError, httpx.InvalidURL, OSError, UnicodeError) as error:
-            if isinstance(error, httpx.ConnectError):
-                self._replace_client()
+            if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
+                # A failed TLS handshake through a proxy would stay in the pool for ever.
+                self._client.close()
+                self._client = _make_client(self._tls)
             # Only the operating system's message is certain not to quote the peer.
-            reason = f": {describe_failure(error)}" if isinstance(error, httpx.NetworkError) else ""
+            reason = f": {error}" if isinstance(error, httpx.NetworkError) else ""
             detail = redact_url(f"{type(error).__name__}{reason}", self.url)
-            raise RpcError(Cause.UNAVAILABLE, detail) from None
+            raise RpcError(Cause.UNAVAILABLE, detail + suggest_ca(error)) from None
         status = response.status_code
         try:
             decoded = msgspec.json.decode(body)
@@ -87,39 +80,35 @@ class BoundedProvider:
             raise ResponseError(Cause.UNAVAILABLE, detail)
         return decoded
 
-    def _replace_client(self) -> None:
-        """Drop all connections. A failed TLS handshake through a proxy would stay in the pool."""
-        self._loop.run(self._client.aclose())
-        self._client = _make_client(self._tls)
-
     def _post(self, request: bytes) -> tuple[httpx.Response, bytes]:
-        return self._loop.run(self._exchange(request))
-
-    async def _exchange(self, request: bytes) -> tuple[httpx.Response, bytes]:
-        async with (
-            asyncio.timeout(_TIMEOUT_S),
-            self._client.stream("POST", self.url, content=request) as response,
-        ):
+        with self._client.stream("POST", self.url, content=request) as response:
+            # Only the body is timed here, because unreachable addresses may have delayed it.
+            deadline = time.monotonic() + _TIMEOUT_S
             _check_status(response)
-            return response, await read_body(response, BODY_BYTES_MAX)
+            body = Body(response, BODY_BYTES_MAX)
+            for chunk in response.iter_raw():
+                body.add(chunk)
+                if time.monotonic() > deadline:
+                    raise RpcError(Cause.UNAVAILABLE, f"no complete response within {_TIMEOUT_S} s")
+        return response, body.finish()
 
 
-def _make_client(tls: ssl.SSLContext) -> httpx.AsyncClient:
-    return httpx.AsyncClient(
+def _make_client(tls: ssl.SSLContext) -> httpx.Client:
+    return httpx.Client(
         headers={"content-type": "application/json", "user-agent": USER_AGENT, **ACCEPT_ENCODING},
         verify=tls,
         follow_redirects=True,
         max_redirects=3,
         event_hooks={"response": [_drop_redirect_body]},
-        timeout=None,  # noqa: S113  # httpx's timeout is per read; the caller limits the request
+        timeout=httpx.Timeout(_TIMEOUT_S, connect=_CONNECT_TIMEOUT_S),
         limits=httpx.Limits(keepalive_expiry=30),
     )
 
 
-async def _drop_redirect_body(response: httpx.Response) -> None:
+def _drop_redirect_body(response: httpx.Response) -> None:
     """Keep httpx from reading and decompressing a redirect's body, which it does without limit."""
-    if response.has_redirect_location and isinstance(response.stream, httpx.AsyncByteStream):
-        await response.stream.aclose()
+    if response.has_redirect_location and isinstance(response.stream, httpx.SyncByteStream):
+        response.stream.close()
         response.stream = httpx.ByteStream(b"")
 
 

@@ -6,8 +6,11 @@ hash of an unsigned transaction.
 
 from __future__ import annotations
 
+import asyncio
+import threading
+from collections.abc import Coroutine
 from dataclasses import dataclass
-from typing import Self
+from typing import Any, Self
 
 import rlp
 
@@ -16,7 +19,6 @@ from gossip_price.adapters.signer.opening import get_key_address, open_key
 from gossip_price.adapters.signer.remote import CheckedSigner, retry
 from gossip_price.evm.fees import Offer
 from gossip_price.parsing.signer_uri import SignerUri
-from gossip_price.system.loop_thread import LoopThread
 
 
 @dataclass(frozen=True)
@@ -33,7 +35,7 @@ class Transaction:
 class TransactionSigner:
     """A wallet's key behind a blocking interface. Only `open` accepts a remote signer."""
 
-    def __init__(self, key: bytes | CheckedSigner, loop: LoopThread | None = None) -> None:
+    def __init__(self, key: bytes | CheckedSigner, loop: _LoopThread | None = None) -> None:
         self._key = key
         self._loop = loop
         self.address = get_key_address(key)
@@ -41,7 +43,7 @@ class TransactionSigner:
     @classmethod
     def open(cls, uri: SignerUri, expected: bytes | None) -> Self:
         """Open and check the key that `uri` names. Raises SignerError."""
-        loop = LoopThread("signer")
+        loop = _LoopThread()
         try:
             return cls(loop.run(open_key(uri, expected)), loop)
         except BaseException:
@@ -79,3 +81,24 @@ class TransactionSigner:
         else:
             signature = self._loop.run(retry(lambda: key.sign_message(message)))
         return signature[64] - 27, int.from_bytes(signature[:32]), int.from_bytes(signature[32:64])
+
+
+class _LoopThread:
+    """An event loop in its own thread, so that a signal interrupts only the waiting caller."""
+
+    def __init__(self) -> None:
+        self._loop = asyncio.new_event_loop()
+        self._stop = asyncio.Event()
+        self._thread = threading.Thread(target=self._serve, name="signer", daemon=True)
+        self._thread.start()
+
+    def run[T](self, work: Coroutine[Any, Any, T]) -> T:
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result()
+
+    def close(self) -> None:
+        self._loop.call_soon_threadsafe(self._stop.set)
+        self._thread.join(1)
+
+    def _serve(self) -> None:
+        with asyncio.Runner(loop_factory=lambda: self._loop) as runner:  # cancels leftover tasks
+            runner.run(self._stop.wait())

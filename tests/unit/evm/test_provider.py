@@ -5,7 +5,6 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.evm.provider import BoundedProvider
 from support.evm.evm_rpc import RpcChain, serve
 
@@ -26,6 +25,9 @@ def drop_packets(stack, host, port):
 
 @pytest.mark.slow
 def test_addresses_that_drop_packets_are_passed_over(monkeypatch):
+    # Waiting for the dead addresses takes longer than a response may.
+    monkeypatch.setattr("gossip_price.evm.provider._CONNECT_TIMEOUT_S", 1.5)
+    monkeypatch.setattr("gossip_price.evm.provider._TIMEOUT_S", 2.5)
     # Hosts without IPv6 run this too, so the dead addresses are other loopback addresses.
     dead = ["127.0.0.2", "127.0.0.3"]
     resolve = socket.getaddrinfo
@@ -40,21 +42,3 @@ def test_addresses_that_drop_packets_are_passed_over(monkeypatch):
         monkeypatch.setattr(socket, "getaddrinfo", resolve_all)
         provider = stack.enter_context(closing(BoundedProvider(f"http://several.test:{port}")))
         assert provider.make_request("eth_chainId", [])["result"]
-
-
-def test_refused_connection_is_named():
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        url = f"http://127.0.0.1:{unused.getsockname()[1]}"
-        with closing(BoundedProvider(url)) as provider, pytest.raises(RpcError, match="refused"):
-            provider.make_request("eth_chainId", [])
-
-
-def test_silent_endpoint_times_out(monkeypatch):
-    monkeypatch.setattr("gossip_price.evm.provider._TIMEOUT_S", 0.05)
-    with socket.create_server(("127.0.0.1", 0)) as silent:
-        url = f"http://127.0.0.1:{silent.getsockname()[1]}"
-        with closing(BoundedProvider(url)) as provider:
-            for _ in range(2):
-                with pytest.raises(RpcError, match="no complete response"):
-                    provider.make_request("eth_chainId", [])

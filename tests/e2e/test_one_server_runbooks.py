@@ -170,7 +170,7 @@ def test_replaced_database(server):
     server.follow("Replace the database")
     server.wait_for_status("\nhealthy")
     server.run("./manage daily")
-    assert "not from the same database" in server.run(f"cat {dump}.keep")
+    assert "from another database" in server.run(f"cat {dump}.keep")
     server.run("./manage daily")
     assert len(list(server.home.glob("gossip-price-dumps/*/*.keep"))) == 1
     server.compose.run("stop", "node")  # It would refill the database from its journal.

@@ -31,30 +31,39 @@ keep_leftover_dumps() {
     done
 }
 
-# keep_dumps_before_losses DIRECTORY: keep each dump whose successor lacks some of its prices. Every
-# dump without a mark is checked, so that an interrupted run loses no decision.
+# keep_dumps_before_losses DIRECTORY: keep each dump whose successor may lack some of its prices.
+# Every dump without a mark is checked, so that an interrupted run loses no decision.
 keep_dumps_before_losses() {
-    local dumps=("$1"/gossip-price-*.prices.dump) index dump next size next_size
+    local dumps=("$1"/gossip-price-*.prices.dump) index dump next id next_id size next_size
     for ((index = 0; index < ${#dumps[@]} - 1; index++)); do
         dump=${dumps[index]}
         next=${dumps[index + 1]}
         [ ! -e "$dump.keep" ] || continue
+        id=$(read_store_id "$dump")
+        next_id=$(read_store_id "$next")
         size=$(stat -c %s "$dump")
         next_size=$(stat -c %s "$next")
         # Size alone would miss a new database, which the node refills with its largest, newest days.
-        if [ "$(read_store_id "$dump")" != "$(read_store_id "$next")" ]; then
-            keep_dump "$dump" "the next dump is not from the same database"
+        if [ "$id" != "$next_id" ]; then
+            keep_dump "$dump" "the next dump is from another database, or one of the two is unreadable"
         elif ((next_size * 10 < size * 9)); then
             keep_dump "$dump" "the next dump is smaller by more than a tenth"
         fi
     done
 }
 
-# keep_dump FILE REASON
+# read_store_id FILE: print the random ID of the database that a dump is from, or nothing if the dump
+# is unreadable. It is the only bytea value in the table `meta`.
+read_store_id() {
+    postgres pg_restore --data-only --table meta --file - <"$1" | grep -oE '\\x[0-9a-f]{64}' || true
+}
+
+# keep_dump FILE REASON: mark a dump, and report that once.
 keep_dump() {
     [ ! -e "$1.keep" ] || return 0
-    save_file "$1.keep" echo "Kept because $2." || fail "cannot save $1.keep, so no dump is deleted"
-    say "$1 stays until you delete it, because $2"
+    save_file "$1.keep" echo "$1 stays until you delete it, because $2" ||
+        fail "cannot save $1.keep, so no dump is deleted"
+    cat "$1.keep" >&2
 }
 
 # delete_old_dumps DIRECTORY: delete all but the newest dumps and the marked ones.

@@ -85,12 +85,6 @@ is_dump_of() {
     [[ $epochs = *"$1"* ]]
 }
 
-# read_store_id FILE: print the random ID of the database that a dump is from, or nothing if the dump
-# is unreadable. It is the only bytea value in the table `meta`.
-read_store_id() {
-    postgres pg_restore --data-only --table meta --file - <"$1" | grep -oE '\\x[0-9a-f]{64}' || true
-}
-
 # load_prices FILE: add all of a dump's prices, or none.
 load_prices() {
     postgres pg_restore --dbname prices --data-only --single-transaction \

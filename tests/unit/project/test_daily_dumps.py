@@ -14,11 +14,10 @@ from support.manual import DOCS
 
 DAILY = r"""
 set -euo pipefail
-for library in "$0"/{backup,daily,database}.sh; do . "$library"; done
+for library in "$0"/{backup,daily}.sh; do . "$library"; done
 require_setup() { :; }; archive_at_exit() { :; }; archive_changes() { is_incomplete=; }
 get_project() { echo 'with space'; }
-say() { echo "$1" >&2; }
-fail() { say "$1"; exit 1; }
+fail() { echo "$1" >&2; exit 1; }
 date() { echo "$DAY"; }
 sync() { :; }
 dump_prices() { cat; }

@@ -69,6 +69,7 @@ services:
 
   postgres:
     <<: [*service, *restricted]
+    # Stays at 17, because another major version cannot open an existing volume.
     image: ${POSTGRES_IMAGE:-postgres:17}
     user: postgres
     group_add: ["65532"]  # may read the passwords

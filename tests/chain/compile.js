@@ -3,8 +3,9 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
-const locate = (path) => require.resolve(path.replace("@chainlink/contracts/", "./vendor/chainlink-contracts/"));
-const read = (path) => readFileSync(locate(path), "utf8");
+const read = (path) => readFileSync(require.resolve(path), "utf8");
+// This interface needs none of its package's dependencies, which include a git repository. npm cannot
+// omit them, so the overrides in package.json replace each with the smallest.
 const CHAINLINK = "@chainlink/contracts/src/v0.8/shared/interfaces/AggregatorV2V3Interface.sol";
 const PYTH = ["IPyth", "PythAggregatorV3", "PythUtils"].map((name) => `@pythnetwork/pyth-sdk-solidity/${name}.sol`);
 const sources = {

@@ -25,7 +25,7 @@ from support.api.fake_node import FakeNode
 
 ROOT = Path(__file__).parents[3]
 STATIC = ROOT / "node/gossip_price/api/static"
-VENDORED = [STATIC / "vendor", ROOT / "tests/page/vendor", ROOT / "tests/chain/vendor"]
+VENDORED = [STATIC / "vendor", ROOT / "tests/page/vendor"]
 OWN = sorted(path for path in STATIC.rglob("*") if path.is_file() and "vendor" not in path.parts)
 
 
@@ -120,17 +120,16 @@ def test_the_page_needs_under_three_seconds_of_a_slow_phones_bandwidth() -> None
     )
 
 
-@pytest.mark.parametrize("directory", VENDORED, ids=["page", "tests", "chain"])
+@pytest.mark.parametrize("directory", VENDORED, ids=["page", "tests"])
 def test_vendored_files_match_npm_except_for_relative_imports(directory: Path) -> None:
     manifest: dict[str, Any] = json.loads((directory / "manifest.json").read_text())
     listed = set()
     for name, package in manifest.items():
         package_dir = directory / name.removeprefix("@").replace("/", "-")
         assert re.fullmatch(r"\d+\.\d+\.\d+", package["version"])
+        assert "LICENSE" in package["files"], f"{name} has no licence beside it"
         for path, sha256 in package["files"].items():
             data = (package_dir / path).read_bytes()
-            states_licence = data.startswith(b"// SPDX-License-Identifier: MIT\n")
-            assert states_licence or "LICENSE" in package["files"], f"{name}: {path} has no licence"
             if name != "@noble/hashes":
                 data = re.sub(rb" from '(\.\./)+noble-hashes/", b" from '@noble/hashes/", data)
             assert hashlib.sha256(data).hexdigest() == sha256, f"{name}: {path}"

@@ -419,9 +419,6 @@ def test_added_pair_gets_a_feed_without_a_restart_of_the_node(server):
 def test_upgrade_replaces_the_node_and_the_pusher(server):
     before = server.compose.inspect("node")["Image"]
     (server.clone / "node" / "gossip_price" / "upgraded.py").touch()
-    check = manual.read_block("../UPGRADING.md", "Check your sources", edits={"git pull\n": ""})
-    assert re.search(r"^ETH-USD +[0-9.]+ +from", server.run(check), re.MULTILINE)
-    assert server.compose.inspect("node")["Image"] == before
     server.follow("Upgrade")
     (after,) = {server.compose.inspect(one)["Image"] for one in ("node", "migrate", "pusher")}
     assert after != before

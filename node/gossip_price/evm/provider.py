@@ -26,7 +26,8 @@ from gossip_price.adapters.rpc_errors import Cause, ResponseError, RpcError
 from gossip_price.parsing.redaction import redact_url
 
 _TIMEOUT_S: Final = 10
-#: For each of a host's addresses, which are tried in turn. It allows for two lost packets.
+#: The limit for each of a host's addresses, which are tried in turn, and for the TLS handshake.
+#: It leaves time for TCP to retransmit twice.
 _CONNECT_TIMEOUT_S: Final = 4
 
 

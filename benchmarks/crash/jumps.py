@@ -28,7 +28,7 @@ def measure_withheld(observed: Observed, interval_s: int, max_jump_bp: int) -> f
         kept: dict[str, list[int]] = {pair: [] for pair in pairs}
         for member, prices in enumerate(members):
             states[member], withheld = review(
-                states[member], query, prices=prices, proven=proven, rules=rules, max_edit_bp=None
+                states[member], query, prices=prices, proven=proven, rules=rules, max_edit_bp=0
             )
             for pair in pairs:
                 if prices[pair] and pair not in withheld:

@@ -132,6 +132,7 @@ class LiveLog:
             "disagreement": self._print_disagreement,
             "sources_ambiguous": self._print_source_warning,
             "sources_fragile": self._print_source_warning,
+            "stream_differs": self._print_source_warning,
             "sources_not_independent": self._print_source_warning,
             "max_deviation_high": self._print_source_warning,
             "equivocation": self._print_equivocation,

@@ -127,9 +127,8 @@ class BoundsSpec(LimitsSpec):
     )
     jump_delay: SourceAge | None = Field(
         default=None,
-        description="How long a price beyond `maxJump` must last, rounded up to whole rounds. It"
-        " must exceed the `pollInterval` of the pair's sources. Defaults to `2m`, or just above"
-        " that interval if all sources of the pair, a component or a rate have a longer one.",
+        description="How long a price beyond `maxJump` must last, rounded up to whole rounds. A"
+        " polled price also waits for the first poll after that time. Defaults to `2m`.",
     )
 
 

@@ -7,7 +7,7 @@ docs/reference/pricing.md states the rule for users.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -18,6 +18,7 @@ from gossip_price.markets.plan import Plan
 from gossip_price.markets.price_policy import JUMP_DELAY_S, MAX_JUMP_BP, UNBOUNDED, shorten
 from gossip_price.markets.readings import digest_readings
 from gossip_price.parsing.durations import format_duration
+from gossip_price.parsing.history_limits import format_age
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import PRICE_DECIMALS, SourcePrice
 
@@ -30,6 +31,14 @@ class PairRules(NamedTuple):
     jump_delay_s: int = JUMP_DELAY_S
     #: The pairs from which this one is derived, directly or not.
     components: tuple[str, ...] = ()
+    is_simulated: bool = False
+
+
+class EditPolicy(NamedTuple):
+    """How far an edit may move a price, and the pairs that the user has confirmed regardless."""
+
+    limit_bp: int
+    confirmed: Container[str] = ()
 
 
 class Query(NamedTuple):
@@ -38,6 +47,10 @@ class Query(NamedTuple):
     round: int
     interval_s: int
     is_probe: bool = False
+    #: Returns how long before this query the answers behind a pair's price were fetched.
+    find_answer_age_s: Callable[[str], int] = lambda _pair: 0
+    #: Returns the round of a pair's last proven price, or 0 if that is unknown.
+    find_proven_round: Callable[[str], int] = lambda _pair: 0
 
 
 class Wait(Struct, frozen=True):
@@ -51,8 +64,9 @@ class Wait(Struct, frozen=True):
     reading: str
     price: int
     proven: int
-    #: An edit's first price since `proven`.
+    #: An edit's first price since `proven`, and how old `proven` was then, or 0 if that is unknown.
     first_price: int = 0
+    proven_age_s: int = 0
     #: How long a jump must last, how long it has, and the round up to which that is counted.
     delay_s: int = 0
     lasted_s: int = 0
@@ -64,12 +78,27 @@ class Wait(Struct, frozen=True):
         """Return whether both are states of one wait."""
         return (self.first_round, self.reading) == (other.first_round, other.reading)
 
+    def is_edit(self, reading: str) -> bool:
+        """Return whether this is the wait of the edit that has led to `reading`."""
+        return self.reason is Reason.EDIT and self.reading == reading
+
+
+class LastPrice(NamedTuple):
+    """A pair's last proven price, and its round."""
+
+    price: int
+    round: int
+
 
 class CheckState(Struct, frozen=True):
     """All that the check remembers, by pair. `trusted` has the readings that are no edit."""
 
     trusted: dict[str, str] = {}
     waits: dict[str, Wait] = {}
+    #: The pairs whose trusted reading gives simulated prices, which say nothing about another.
+    simulated: frozenset[str] = frozenset()
+    #: The last proven prices, for when the journal has dropped them or belongs to a new key.
+    last: dict[str, LastPrice] = {}
 
 
 class Review(NamedTuple):
@@ -81,15 +110,19 @@ class Review(NamedTuple):
 
 def make_rules(plan: Plan) -> dict[str, PairRules]:
     """Return the rules of the plan's pairs."""
-    polls_s = {one.name: one.poll_interval_s for one in plan.sources if one.poll_interval_s}
+    simulated: set[str] = set()
+    for source in plan.sources:
+        if source.simulated:
+            simulated.update(plan.by_source[source.name].requested)
     rules = {}
     for pair, reading in digest_readings(plan).items():
         bounds = plan.bounds.get(pair, UNBOUNDED)
         rules[pair] = PairRules(
             reading,
             max_jump_bp=bounds.max_jump or MAX_JUMP_BP,
-            jump_delay_s=bounds.jump_delay or _find_default_delay_s(plan, pair, polls_s),
+            jump_delay_s=bounds.jump_delay or JUMP_DELAY_S,
             components=tuple(sorted(plan.list_components(pair) - {pair})),
+            is_simulated=bool(simulated) and simulated.issuperset(_list_read(plan, pair)),
         )
     return rules
 
@@ -101,11 +134,11 @@ def review(
     prices: Mapping[str, int],
     proven: Mapping[str, int],
     rules: Mapping[str, PairRules],
-    max_edit_bp: int | None,
+    max_edit_bp: int,
 ) -> Review:
     """Check the price of each pair in `rules`, which is 0 if the sources gave none.
 
-    `proven` has the last proven prices. Edits are not checked if `max_edit_bp` is None.
+    `proven` has the last proven prices.
     """
     trusted = dict(state.trusted)
     waits = dict(state.waits)
@@ -113,28 +146,31 @@ def review(
     edited = []
     for pair, own in rules.items():
         price = prices[pair]
-        # A pair's first reading is no edit, even if it gives no price.
-        is_edited = trusted.setdefault(pair, own.reading) != own.reading
+        if pair not in trusted or pair in state.simulated:
+            trusted[pair] = own.reading  # this is no edit, even if it gives no price
+        is_edited = trusted[pair] != own.reading
         before = waits.pop(pair, None)
-        # A wait can outlast the journal's prices.
-        reference = proven.get(pair, before.proven if before else 0)
+        reference = proven.get(pair)
 
         if not price:
             if before and (is_edited or before.reason is Reason.JUMP):
                 waits[pair] = before  # an outage ends no wait, but a revert does
             continue
-        if is_edited:
+        # Another member may still supply a reference between a probe and the round.
+        if is_edited and (reference or not query.is_probe):
             edited.append(pair)
         if not reference:
             continue
 
         wait = None
-        if is_edited and max_edit_bp is not None:
+        if is_edited:
             found = Wait(Reason.EDIT, query.round, own.reading, price, reference, first_price=price)
+            if proven_round := query.find_proven_round(pair):
+                found = replace(found, proven_age_s=max(0, query.round - proven_round))
             wait = _check_edit(found, before, max_edit_bp)
         if wait is None and _is_far(price, reference, own.max_jump_bp):
             found = Wait(Reason.JUMP, query.round, own.reading, price, reference)
-            wait = _count_jump(found, before, query, own)
+            wait = _count_jump(found, before, query, own, query.find_answer_age_s(pair))
         if wait is not None:
             waits[pair] = wait
             if not wait.is_over:
@@ -142,9 +178,52 @@ def review(
 
     if withheld:
         withheld |= _withhold_derived(withheld, prices, rules)
-    if not query.is_probe:
-        trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
-    return Review(CheckState(trusted, waits), withheld)
+    trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
+    simulated = state.simulated.difference(rules).union(
+        pair for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
+    )
+    return Review(replace(state, trusted=trusted, waits=waits, simulated=simulated), withheld)
+
+
+def list_edited(state: CheckState, rules: Mapping[str, PairRules]) -> list[str]:
+    """Return the pairs with an edit that nothing has confirmed yet."""
+    return [
+        pair
+        for pair, own in rules.items()
+        if state.trusted.get(pair, own.reading) != own.reading and pair not in state.simulated
+    ]
+
+
+def confirm(
+    state: CheckState,
+    edited: Iterable[str],
+    *,
+    proven: Mapping[str, int],
+    rules: Mapping[str, PairRules],
+    policy: EditPolicy,
+) -> CheckState:
+    """Trust the edits that the user or the other members have confirmed. A jump still waits.
+
+    The other members confirm an edit by proving the price that this member last withheld. In a fast
+    market, its next price would be too far from theirs again.
+    """
+    confirmed = {}
+    for pair in edited:
+        reading = rules[pair].reading
+        wait = state.waits.get(pair)
+        is_proven = False
+        if wait and wait.is_edit(reading) and proven[pair] != wait.proven:
+            is_proven = not _is_far(wait.price, proven[pair], policy.limit_bp)
+        if is_proven or pair in policy.confirmed:
+            confirmed[pair] = reading
+    if not confirmed:
+        return state
+    waits = {
+        pair: wait
+        for pair, wait in state.waits.items()
+        if pair not in confirmed or wait.reason is Reason.JUMP
+    }
+    return replace(state, trusted=state.trusted | confirmed, waits=waits)
 
 
 def accept(state: CheckState, accepted: Mapping[str, Wait]) -> CheckState:
@@ -157,7 +236,7 @@ def accept(state: CheckState, accepted: Mapping[str, Wait]) -> CheckState:
             trusted[pair] = seen.reading
             # A price that is far from the accepted one is then a new jump.
             waits[pair] = replace(seen, reason=Reason.JUMP, is_over=True)
-    return CheckState(trusted, waits)
+    return replace(state, trusted=trusted, waits=waits)
 
 
 def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:
@@ -165,6 +244,8 @@ def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:
     return CheckState(
         trusted={pair: reading for pair, reading in state.trusted.items() if pair in pairs},
         waits={pair: wait for pair, wait in state.waits.items() if pair in pairs},
+        simulated=state.simulated & pairs,
+        last={pair: last for pair, last in state.last.items() if pair in pairs},
     )
 
 
@@ -173,14 +254,15 @@ def describe_wait(pair: str, wait: Wait) -> str:
     too_far = f"too far from the last proven {show_price(wait.proven)}"
     command = f"`gossip-price accept {pair}`"
     if wait.reason is Reason.EDIT:
+        age = f", which was {format_age(wait.proven_age_s)} old" if wait.proven_age_s else ""
         return (
-            f"the edited sources gave {show_price(wait.first_price)}, {too_far} (maxRolloutChange),"
-            f" and now give {show_price(wait.price)}; revert the edit and restart, or confirm it"
-            f" with {command}"
+            f"the edited sources gave {show_price(wait.first_price)}, {too_far} (maxRolloutChange)"
+            f"{age}, and now give {show_price(wait.price)}; revert the edit and restart, or confirm"
+            f" it with {command}"
         )
     end = f"that has lasted {format_duration(wait.delay_s)}"
     if wait.lasted_s >= wait.delay_s:
-        end = "two prices in a row are within that limit"
+        end = "two prices in a row are within that limit and the sources have answered again"
     return (
         f"the sources give {show_price(wait.price)}, {too_far} (maxJump); wait until {end}, or"
         f" confirm it with {command}"
@@ -192,28 +274,25 @@ def show_price(units: int) -> str:
     return shorten(Decimal(units).scaleb(-PRICE_DECIMALS))
 
 
-def _find_default_delay_s(plan: Plan, pair: str, polls_s: Mapping[str, int]) -> int:
-    """Return a delay that outlasts one answer of an input whose sources are all polled."""
-    delay_s = JUMP_DELAY_S
-    for part in plan.list_inputs(pair) if polls_s else ():
-        if row := plan.find_row(part):
-            answer_s = min((polls_s.get(name, 0) for name in row.origins), default=0)
-            delay_s = max(delay_s, answer_s + 1)
-    return delay_s
+def _list_read(plan: Plan, pair: str) -> set[str]:
+    """Return the pair, or the components that are read from sources in its place."""
+    return plan.list_components(pair) - plan.derived.keys()
 
 
 def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:
     """Return the wait of an edited pair, or None if its price confirms the edit."""
     wait = found
-    if before and before.reason is Reason.EDIT and before.reading == found.reading:
+    if before and before.is_edit(found.reading):
         wait = replace(found, first_round=before.first_round)
         if found.proven == before.proven:
             # A market that drifts to the old price does not prove the edit right.
-            wait = replace(wait, first_price=before.first_price)
+            wait = replace(wait, first_price=before.first_price, proven_age_s=before.proven_age_s)
     return wait if _is_far(wait.first_price, wait.proven, limit_bp) else None
 
 
-def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules) -> Wait:
+def _count_jump(
+    found: Wait, before: Wait | None, query: Query, rules: PairRules, answer_age_s: int
+) -> Wait:
     """Return the wait of a pair whose price has jumped, with the time that it has lasted."""
     wait = found
     is_repeated = False
@@ -224,6 +303,7 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         if before.is_over:
             # An accepted jump counts as one that has lasted.
             wait = replace(wait, lasted_s=max(wait.lasted_s, rules.jump_delay_s))
+            answer_age_s = 0
         if not is_repeated:
             wait = replace(wait, first_round=query.round)  # an acceptance was for another price
 
@@ -232,7 +312,8 @@ def _count_jump(found: Wait, before: Wait | None, query: Query, rules: PairRules
         # No outage, restart or clock step may shorten a wait.
         added_s = max(0, min(passed_s, query.interval_s))
         wait = replace(wait, lasted_s=wait.lasted_s + added_s, counted_round=query.round)
-    has_lasted = wait.lasted_s >= rules.jump_delay_s
+    # A reused answer shows only how long the price had lasted when it was fetched.
+    has_lasted = wait.lasted_s - answer_age_s >= rules.jump_delay_s
     return replace(wait, delay_s=rules.jump_delay_s, is_over=has_lasted and is_repeated)
 
 

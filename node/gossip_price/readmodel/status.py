@@ -34,8 +34,11 @@ from gossip_price.network.status_response import (
     StatusPeers,
     StatusPrice,
     StatusSources,
+    StatusWithheld,
 )
 from gossip_price.network.transports import TransportName
+from gossip_price.pricing.price_check import Wait
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.merkle import compute_leaf
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice, compute_price_id
@@ -78,7 +81,8 @@ class StatusBoard:
     `get_queried_s` when that query started, `get_source_errors` the errors of the sources that
     failed for all pairs, `get_rejected` a rejected quote of each source, `find_degraded` the
     members' problems, `find_own_problems` those that only this node can see, and `get_disagreement`
-    the pairs on which members disagree. `wall_s` is the clock.
+    the pairs on which members disagree. `list_waits` and `list_unchecked` are those of
+    `PriceGuard`. `wall_s` is the clock.
     """
 
     def __init__(
@@ -102,6 +106,8 @@ class StatusBoard:
         describe_completeness: Callable[[], Completeness] = lambda: COMPLETE,
         find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple,
         get_location: Callable[[], str | None] = lambda: None,
+        list_waits: Callable[[], Mapping[str, Wait]] = dict,
+        list_unchecked: Callable[[], list[str]] = list,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -120,6 +126,8 @@ class StatusBoard:
         self._describe_completeness = describe_completeness
         self._find_own_problems = find_own_problems
         self._get_location = get_location
+        self._list_waits = list_waits
+        self._list_unchecked = list_unchecked
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
         #: The entries of the last response. Each costs three hashes, so they are made on request.
@@ -260,6 +268,8 @@ class StatusBoard:
                 StatusGap(start=gap.start, end=gap.end, fetching=gap.is_fetching)
                 for gap in completeness.list_all()
             ],
+            withheld={pair: describe_withheld(wait) for pair, wait in self._list_waits().items()},
+            unchecked_edits=self._list_unchecked(),
         )
 
     def _describe_sources(self, newest: Document) -> StatusSources:
@@ -319,6 +329,17 @@ class StatusBoard:
             return "bootstrap"
         is_member = any(member.address == self._me.address for member in newest.members)
         return "member" if is_member else "listener"
+
+
+def describe_withheld(wait: Wait) -> StatusWithheld:
+    """Return the status of a running wait."""
+    is_edit = wait.reason is Reason.EDIT
+    return StatusWithheld(
+        reason="edit" if is_edit else "jump",
+        price=format_price(wait.first_price if is_edit else wait.price),
+        proven=format_price(wait.proven),
+        proven_age=(wait.proven_age_s or None) if is_edit else None,
+    )
 
 
 def _name_epoch(document: Document) -> EpochName:

@@ -4,25 +4,40 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Final
+
+from msgspec.structs import replace
 
 from gossip_price.adapters.wait_files import WaitFileError, WaitFiles
 from gossip_price.markets.plan import Plan
 from gossip_price.network.bands import find_bands
 from gossip_price.network.document import Document
 from gossip_price.pricing import price_check
-from gossip_price.pricing.price_check import CheckState, PairRules, Query
+from gossip_price.pricing.price_check import (
+    CheckState,
+    EditPolicy,
+    LastPrice,
+    PairRules,
+    Query,
+    Wait,
+)
+from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.runtime.own_problems import OwnProblem
 from gossip_price.runtime.source_switch import SourceSwitch
 
 log = logging.getLogger(__name__)
 
+#: How often the last proven prices are saved. After a crash, the journal has the newer ones.
+_SAVE_INTERVAL_S: Final = 3_600
+
 
 class PriceGuard:
     """A `ports.PriceSource` that gives the prices of `switch`, except for the withheld ones.
 
     The sources' own views still have those prices, because the operator compares them.
-    `get_proven` returns each pair's last proven price, and `get_current` the active epoch.
+    `get_proven` returns the last proven prices that the journal knows, `find_round` the round of
+    such a price, and `get_current` the active epoch.
     """
 
     def __init__(
@@ -30,8 +45,9 @@ class PriceGuard:
         switch: SourceSwitch,
         files: WaitFiles,
         *,
-        max_edit_bp: int | None,
+        get_policy: Callable[[], EditPolicy],
         get_proven: Callable[[], Mapping[str, int]],
+        find_round: Callable[[str], int | None],
         get_current: Callable[[], Document],
         wall_s: Callable[[], int],
     ) -> None:
@@ -39,14 +55,25 @@ class PriceGuard:
         self.withheld: Mapping[str, SourcePrice] = {}
         self._switch = switch
         self._files = files
-        self._max_edit_bp = max_edit_bp
+        self._get_policy = get_policy
         self._get_proven = get_proven
+        self._find_round = find_round
         self._get_current = get_current
         self._wall_s = wall_s
-        self._plans: Sequence[Plan] = ()
-        self._rules: dict[str, PairRules] = {}
         self._file_error = ""
         self._state = self._saved = self._load()
+        #: The last proven prices, even after the journal has dropped them or the clock is set back.
+        self._proven = {pair: wait.proven for pair, wait in self._state.waits.items()}
+        self._proven |= {pair: last.price for pair, last in self._state.last.items()}
+        self._proven |= get_proven()
+        #: When those prices were last put into the state, and how many there were.
+        self._kept_s = 0
+        self._kept_count = 0
+        self._plans: Sequence[Plan] = ()
+        self._rules: dict[str, PairRules] = {}
+        #: The pairs with an edit that nothing has confirmed yet.
+        self._edited: list[str] = []
+        self._follow_plans([switch.current.plan])  # the status shows edits from the start
 
     async def observe(
         self, pairs: Sequence[str], deadline_s: float, last_s: float, max_deviation_bp: int
@@ -70,6 +97,33 @@ class PriceGuard:
         assert source.outcome is not None  # noqa: S101  # the probe has set it
         self._review(self._make_query(is_probe=True), prices, [source.outcome.plan])
 
+    def poll(self) -> None:
+        """Take confirmations between rounds, which can be long. Call this periodically."""
+        if self._edited:
+            self._take_confirmations()
+            self._save()
+
+    def list_waits(self) -> dict[str, Wait]:
+        """Return the running waits by pair, including those whose sources give no price now."""
+        return {
+            pair: wait
+            for pair, wait in self._state.waits.items()
+            if pair in self._rules
+            and not wait.is_over
+            and (wait.reason is Reason.JUMP or wait.is_edit(self._rules[pair].reading))
+        }
+
+    def list_unchecked(self) -> list[str]:
+        """Return the edited pairs whose first price has yet to be compared with the last."""
+        waits = self.list_waits() if self._edited else {}
+        return [pair for pair in self._edited if pair in self._proven and pair not in waits]
+
+    async def aclose(self) -> None:
+        """Save the last proven prices, because the next start may have a new journal."""
+        self._proven |= self._get_proven()
+        self._keep_proven()
+        self._save()
+
     def find_problems(self) -> Iterator[OwnProblem]:
         """Yield a problem while a price is withheld."""
         if self.withheld:
@@ -87,20 +141,34 @@ class PriceGuard:
 
     def _make_query(self, *, is_probe: bool) -> Query:
         document = self._get_current()
-        return Query(document.get_round(self._wall_s()), document.interval, is_probe)
+        return Query(
+            document.get_round(self._wall_s()),
+            document.interval,
+            is_probe,
+            find_answer_age_s=self._switch.find_answer_age_s,
+            find_proven_round=self._find_proven_round,
+        )
+
+    def _find_proven_round(self, pair: str) -> int:
+        kept = self._state.last.get(pair)
+        return self._find_round(pair) or (kept.round if kept else 0)
 
     def _review(self, query: Query, prices: Sequence[SourcePrice], plans: Sequence[Plan]) -> None:
         self._follow_plans(plans)
-        if self._state.waits:
-            self._take_accepted()
+        self._take_confirmations()
         self._state, withheld = price_check.review(
             self._state,
             query,
             prices={one.pair: one.price for one in prices},
-            proven=self._get_proven(),
+            proven=self._proven,
             rules=self._rules,
-            max_edit_bp=self._max_edit_bp,
+            max_edit_bp=self._get_policy().limit_bp,
         )
+        if self._edited:
+            self._edited = price_check.list_edited(self._state, self._rules)
+        is_due = abs(self._wall_s() - self._kept_s) >= _SAVE_INTERVAL_S
+        if is_due or len(self._proven) > self._kept_count:
+            self._keep_proven()
         self._save()
         for pair, failure in withheld.items():
             if pair not in self.withheld or self.withheld[pair].reason != failure.reason:
@@ -115,20 +183,40 @@ class PriceGuard:
             for plan in plans:
                 self._rules |= price_check.make_rules(plan)
             self._state = price_check.keep_pairs(self._state, self._get_current().pair_set)
+            self._edited = price_check.list_edited(self._state, self._rules)
 
-    def _take_accepted(self) -> None:
+    def _take_confirmations(self) -> None:
+        """Update the last proven prices, and end the waits that need no further check."""
+        self._proven |= self._get_proven()
         before = self._state
-        try:
-            self._state = price_check.accept(before, self._files.read_accepted())
-        except WaitFileError as error:
-            self._report(error)
-        for pair, wait in self._state.waits.items():
-            if wait != before.waits[pair]:
+        self._state = price_check.confirm(
+            before, self._edited, proven=self._proven, rules=self._rules, policy=self._get_policy()
+        )
+        if self._state.waits:
+            try:
+                self._state = price_check.accept(self._state, self._files.read_accepted())
+            except WaitFileError as error:
+                self._report(error)
+        if self._state != before:
+            self._edited = price_check.list_edited(self._state, self._rules)
+        for pair, wait in before.waits.items():
+            if wait != self._state.waits.get(pair):
                 fields = {"pair": pair, "price": price_check.show_price(wait.price)}
                 log.info("price_accepted", extra=fields)
 
+    def _keep_proven(self) -> None:
+        listed = self._get_current().listed_pairs
+        last = {
+            pair: LastPrice(self._proven[pair], self._find_proven_round(pair))
+            for pair in listed
+            if pair in self._proven
+        }
+        self._state = replace(self._state, last=last)
+        self._kept_s = self._wall_s()
+        self._kept_count = len(self._proven)
+
     def _save(self) -> None:
-        """Write the state if it has changed, as it does only after an edit or during a wait."""
+        """Write the state if it has changed, as it does in few rounds outside a wait."""
         if self._state != self._saved:
             try:
                 self._files.write_state(self._state)

@@ -30,6 +30,7 @@ from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
 from gossip_price.network.status_response import Disagreement, StatusDegraded, StatusNetworkFile
+from gossip_price.pricing.price_check import Wait
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
 from gossip_price.readmodel.live import Deviation
@@ -51,6 +52,8 @@ class NodeContext:
     find_own_problems: Callable[[], Iterable[tuple[str, str]]] = tuple
     get_database_location: Callable[[], str | None] = lambda: None
     get_names: Callable[[], Mapping[str, str]] = dict
+    list_waits: Callable[[], Mapping[str, Wait]] = dict
+    list_unchecked: Callable[[], list[str]] = list
     started_mono_ms: int = field(default_factory=lambda: _CLOCK.now().mono_ms)
 
     def get_first_pair(self) -> str:
@@ -110,6 +113,8 @@ def make_status(
         describe_completeness=describe_completeness,
         find_own_problems=context.find_own_problems,
         get_location=context.get_database_location,
+        list_waits=context.list_waits,
+        list_unchecked=context.list_unchecked,
     )
 
 

@@ -247,10 +247,11 @@ class PricePart(Part):
     )
     max_rollout_change: Deviation | None = Field(
         default=None,
-        description="How far an edit may move a price, such as `10%`. The operator stops a rollout"
-        " while an updated member is further than this from both the last signed price and the"
-        " outdated members' prices, and changing this field restarts no node. On a host, the"
-        " member withholds such a price. Defaults to"
+        description="How far an edit may move a price, such as `10%`. A member withholds a price"
+        " that an edit has moved further from the last proven price, until you confirm it. The"
+        " operator also stops a rollout while an updated member is this far from both the last"
+        " signed price and the outdated members' prices. Changing this field restarts no pod."
+        " Defaults to"
         f" `{format_basis_points(MAX_ROLLOUT_CHANGE_BP)}`.",
     )
 

@@ -13,9 +13,12 @@ from gossip_price.adapters.sources import observer
 from gossip_price.adapters.sources.retries import Retries
 from gossip_price.adapters.wait_files import WaitFiles
 from gossip_price.cli import run
+from gossip_price.config import price_source
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.network.bands import add_edges
+from gossip_price.proofs.types import Now
+from gossip_price.runtime.controls_watch import ControlsWatch
 from gossip_price.runtime.price_guard import PriceGuard
 from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.parse import make_resource
@@ -48,12 +51,17 @@ class GuardedMember:
         self.directory = directory
         self.files = WaitFiles.beside(directory / "journal.sqlite")
         self.market = {"ACME": 1, "ETH": 2000}
+        #: The names of the sources that answer with an error.
+        self.failing = set()
         self.proven = {}
+        self.rounds = {}
+        #: Without a manifest, the limit for edits is the operator's or the default.
+        self.has_manifest = True
         self.interval_s = interval_s
         self.now_s = make_network(1).document.start
         self._spec = None
 
-    async def start(self, spec=None, *, may_probe=False, checks_edits=True):
+    async def start(self, spec=None, *, may_probe=False):
         """Start or restart, with another spec if one is given."""
         if spec is not None and spec != self._spec:
             self._load(spec)
@@ -61,19 +69,29 @@ class GuardedMember:
         with (
             patch.object(observer, "make_client", lambda *_: httpx.AsyncClient(transport=respond)),
             patch.object(observer, "make_tls", _make_tls),
+            patch.object(price_source, "SystemClock", lambda: self),
         ):
             source = make_price_source(self._settings, self._document.pairs)
+        self.controls = ControlsWatch(
+            self.directory / "network.json",
+            pricing="own",
+            max_edit_bp=self._settings.max_edit_bp if self.has_manifest else None,
+        )
         self.guard = PriceGuard(
             SourceSwitch(source, lambda: self.now_s),
             self.files,
-            max_edit_bp=self._settings.max_edit_bp if checks_edits else None,
+            get_policy=self.controls.get_edit_policy,
             get_proven=lambda: self.proven,
+            find_round=lambda pair: self.rounds.get(pair) if pair in self.proven else None,
             get_current=lambda: self._document,
             wall_s=lambda: self.now_s,
         )
         if may_probe:
             with _NO_RETRIES:
                 await self.guard.probe(self._document.pairs, 30)
+
+    def now(self):
+        return Now(wall_ms=self.now_s * 1_000, mono_ms=self.now_s * 1_000)
 
     async def observe(self):
         """Return the member's prices in the current round, in units."""
@@ -88,6 +106,7 @@ class GuardedMember:
         self.now_s += self.interval_s
         observed = await self.observe()
         self.proven |= observed
+        self.rounds |= dict.fromkeys(observed, self.now_s)
         return {pair: price / ONE for pair, price in observed.items()}
 
     async def offer(self, *prices):
@@ -109,6 +128,9 @@ class GuardedMember:
         pairs = add_edges(manifest.spec.listed_pairs, banded)
         self._document = make_network(1, pairs=pairs, interval=self.interval_s).document
 
-    def _respond(self, _):
+    def _respond(self, request):
+        if request.url.host.removesuffix(".test") in self.failing:
+            return httpx.Response(503, stream=httpx.ByteStream(b""))
         quoted = {name: str(price) for name, price in self.market.items() if price}
+        quoted["time"] = self.now_s
         return httpx.Response(200, stream=httpx.ByteStream(json.dumps(quoted).encode()))

@@ -45,7 +45,8 @@ EVENTS = {
         manifest_overridden manifest_ignored manifest_without_sources manifest_needs_restart
         maintenance_failed maintenance_blocked retention_held_back audit_failed left_alone
         sources_ambiguous sources_fragile sources_not_independent member_names_refused
-        history_read_failed wait_file_failed frozen_timers_not_kept""",
+        history_read_failed wait_file_failed frozen_timers_not_kept stream_differs
+        controls_refused""",
 }
 
 

@@ -8,6 +8,7 @@ from gossip_price.proofs.types import PRICE_MAX
 from support.sources.guarded_member import ACME, ETH, ONE, GuardedMember, make_spec
 
 DOUBLED = make_spec({"scale": 2})
+POLLED = {"pollInterval": "5m", "maxAge": "1h", "timePath": ["time"]}
 
 
 @pytest.fixture
@@ -67,17 +68,72 @@ async def test_move_beyond_a_tight_limit_lasts_while_it_stays_on_one_side(member
     assert await member.offer(*offered) == signed
 
 
+async def start_polled(directory, spec, polled=("acme",)):
+    """Return a member whose `polled` sources have just answered, and will again in 5 minutes."""
+    for source in spec["price"]["sources"]:
+        if source["name"] in polled:
+            source |= POLLED
+    member = GuardedMember(directory)
+    member.now_s -= member.now_s % 300 + 60
+    await member.start(spec)
+    assert await member.offer(*[1] * 5) == [1] * 5
+    return member
+
+
 @pytest.mark.parametrize(
     ("limits", "rounds"),
-    [({}, 6), ({"jumpDelay": "1m"}, 1), ({"sources": ["acme", "eth"]}, 2)],
-    ids=["default", "explicit", "beside an unpolled source"],
+    [
+        ({}, 5),
+        ({"jumpDelay": "1m"}, 5),
+        ({"jumpDelay": "6m"}, 10),
+        ({"sources": ["acme", "eth"]}, 2),
+    ],
+    ids=["default", "a short delay", "a long delay", "beside an unpolled source"],
 )
-async def test_default_delay_outlasts_one_answer_of_a_polled_source(member, limits, rounds):
-    member.market["ACME"] = 100
-    await member.start(
-        make_spec({"pollInterval": "5m", "maxAge": "5m"}, limits=limits), checks_edits=False
-    )
+async def test_polled_jump_waits_for_an_answer_from_after_the_delay(tmp_path, limits, rounds):
+    member = await start_polled(tmp_path, make_spec(limits=limits))
     assert await member.offer(*[100] * (rounds + 1)) == [None] * rounds + [100]
+
+
+async def test_one_answer_is_not_signed_while_the_next_polls_fail(tmp_path):
+    member = await start_polled(tmp_path, make_spec())
+    assert await member.offer(100) == [None]
+    member.failing = {"acme"}
+    assert await member.offer(*[100] * 20) == [None] * 20
+    assert "the sources have answered again" in member.guard.withheld[ACME].detail
+    member.failing = set()
+    assert 100 in await member.offer(*[100] * 5)
+
+
+async def test_accepted_answer_needs_no_further_poll(tmp_path):
+    member = await start_polled(tmp_path, make_spec())
+    await member.offer(100)
+    member.accept(ACME)
+    assert await member.offer(100) == [100]
+
+
+async def test_polled_majority_needs_a_new_answer_beside_a_live_source(tmp_path):
+    spec = make_spec(limits={"sources": ["acme", "other", "eth"]})
+    spec["price"]["sources"].append({"name": "other", "url": "http://o.test/", "path": ["{base}"]})
+    member = await start_polled(tmp_path, spec, polled=("acme", "other"))
+    assert await member.offer(100, 1, 1, 1, 1, 1) == [None] * 5 + [1]
+
+
+@pytest.mark.parametrize("use", ["component", "rate"])
+async def test_polled_component_or_rate_needs_a_new_answer_too(tmp_path, use):
+    spec = make_spec(eth={"quotes": {"USD": "ACME"}} if use == "rate" else None)
+    spec["price"]["components"] = [spec["pairs"].pop(0)]
+    if use == "component":
+        spec["pairs"] = [{"name": "ETH-ACME"}]
+        spec["price"]["derived"] = {"ETH-ACME": [ETH, ACME]}
+        spec["price"]["components"].append({"name": ETH, "sources": ["eth"]})
+    spec["price"]["sources"][0] |= POLLED
+    member = GuardedMember(tmp_path)
+    member.now_s -= member.now_s % 300 + 120
+    await member.start(spec)
+    assert await member.run_round()
+    signed = [bool(await member.run_round(ACME=100)) for _ in range(6)]
+    assert signed == [False] * 5 + [True]
 
 
 async def test_restarts_and_clock_steps_neither_reset_nor_shorten_a_wait(member):
@@ -127,6 +183,34 @@ async def test_wait_outlasts_the_journals_prices(member, spec):
     member.proven.clear()
     await member.start()
     assert await member.offer(10) == [None]
+
+
+@pytest.mark.parametrize("spec", [make_spec(), DOUBLED], ids=["jump", "edit"])
+@pytest.mark.parametrize("stop", ["shutdown", "crash"])
+async def test_last_price_outlasts_the_journal(member, spec, stop):
+    await member.offer(1.5, *[None] * (60 if stop == "crash" else 0))
+    if stop == "shutdown":
+        await member.guard.aclose()
+    member.proven.clear()
+    member.now_s += 8 * 86_400
+    await member.start(spec)
+    assert await member.offer(8) == [None]
+    assert "too far from the last proven 1.5 " in member.guard.withheld[ACME].detail
+    assert ("which was 8d" in member.guard.withheld[ACME].detail) == (spec is DOUBLED)
+
+
+async def test_first_price_of_a_pair_is_saved_without_a_shutdown(member):
+    await member.offer(1)
+    member.proven.clear()
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
+
+
+async def test_last_price_outlasts_a_step_back_of_the_clock(member):
+    await member.offer(1)
+    member.proven.clear()  # as `LastProven` does with prices that are ahead
+    member.now_s -= 3_600
+    assert await member.offer(100, 1) == [None, 1]
 
 
 async def test_largest_price_survives_in_the_file(member):
@@ -202,7 +286,52 @@ async def test_edit_during_an_outage_is_checked_when_the_source_returns(tmp_path
     assert await member.offer(None, 1) == [None, None]
 
 
-async def test_probe_confirms_no_edit(member):
+async def test_probe_confirms_an_edit_before_the_market_moves(member):
+    await member.start(make_spec({"url": "http://acme.test/v2"}), may_probe=True)
+    assert await member.offer(0.9) == [0.9]
+
+
+async def test_wait_ends_when_the_others_prove_the_withheld_price(member):
+    await member.start(make_spec({"url": "http://acme.test/v2"}))
+    assert await member.offer(0.9) == [None]
+    member.guard.poll()
+    assert list(member.guard.list_waits()) == [ACME]
+    member.proven[ACME] = int(0.91 * ONE)
+    member.guard.poll()
+    assert not member.guard.list_waits(), "it ends before the next round"
+    assert await member.offer(0.8) == [0.8]
+
+
+async def test_status_has_an_edit_from_the_start_until_it_is_reverted(member):
+    await member.start(DOUBLED)
+    assert (member.guard.list_unchecked(), member.guard.list_waits()) == ([ACME], {})
+    await member.offer(1, None)
+    await member.start()
+    assert (member.guard.list_unchecked(), list(member.guard.list_waits())) == ([], [ACME])
+    await member.start(make_spec())
+    assert (member.guard.list_unchecked(), member.guard.list_waits()) == ([], {})
+
+
+SIMULATED = {"simulated": True, "url": "http://feed.test/"}
+
+
+@pytest.mark.parametrize("after", [{"scale": 2}, SIMULATED | {"scale": 2}], ids=["real", "other"])
+async def test_leaving_or_changing_simulated_sources_is_no_edit(tmp_path, after):
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec(SIMULATED))
+    await member.run_round()
+    await member.start(make_spec(after, {"scale": 2}))
+    assert await member.run_round() == {ACME: 2}, "the pair with a real source is checked"
+
+
+async def test_detour_through_simulated_sources_confirms_no_edit(member):
+    await member.start(make_spec(SIMULATED | {"scale": 3}))
+    assert await member.offer(1) == [None]
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
+
+
+async def test_probe_without_a_last_price_confirms_no_edit(member):
     member.proven.clear()
     await member.start(DOUBLED, may_probe=True)
     member.proven[ACME] = ONE  # from another member
@@ -218,9 +347,42 @@ async def test_revert_restores_a_derived_pair_that_the_edit_did_not_move(member)
     assert len(await member.run_round(ACME=0.5)) == 7
 
 
-async def test_member_under_an_operator_checks_only_jumps(member):
-    await member.start(DOUBLED, checks_edits=False)
-    assert await member.offer(1, 100) == [2, None]
+def write_controls(member, text):
+    (member.directory / "controls.json").write_text(text)
+    member.controls.poll()
+    member.guard.poll()
+
+
+async def test_member_without_a_manifest_has_the_default_or_the_operators_limit(member):
+    member.has_manifest = False
+    await member.start(make_spec({"scale": "1.06"}))
+    assert await member.offer(1) == [None]
+    write_controls(member, '{"maxRolloutChange": 700, "later": 1}')
+    assert await member.offer(1) == [1.06]
+
+
+async def test_operator_confirms_only_its_pairs_and_only_for_the_same_settings(member):
+    await member.start(make_spec({"scale": 2}, {"scale": 2}))
+    write_controls(member, '{"confirmed": {"settings": "other", "pairs": ["all"]}}')
+    assert await member.run_round() == {}
+    write_controls(member, '{"confirmed": {"settings": "own", "pairs": ["ACME-USD"]}}')
+    write_controls(member, "{}")  # as when Flux removes the annotation before the round
+    await member.start()
+    assert await member.run_round() == {ACME: 2}
+    write_controls(member, '{"confirmed": {"settings": "own", "pairs": ["all"]}}')
+    assert await member.run_round(ETH=200_000) == {ACME: 2}, "a jump still waits"
+    assert await member.run_round(ETH=2_000) == {ACME: 2, ETH: 4_000}
+
+
+@pytest.mark.parametrize("text", ["", "[]", '{"maxRolloutChange": "7%"}'])
+async def test_unusable_controls_are_logged_once_and_change_nothing(member, caplog, text):
+    member.has_manifest = False
+    await member.start(make_spec({"scale": "1.06"}))
+    write_controls(member, '{"maxRolloutChange": 700}')
+    write_controls(member, text)
+    write_controls(member, text)
+    assert await member.offer(1) == [1.06]
+    assert caplog.messages.count("controls_refused") == 1
 
 
 async def test_first_start_with_an_older_journal_is_no_edit(member):
@@ -246,7 +408,8 @@ async def test_unwritable_file_costs_no_price(member, caplog):
     assert caplog.messages.count("wait_file_failed") == 1
 
 
-async def test_file_is_written_only_for_a_wait_or_an_edit_and_forgets_removed_pairs(member):
+async def test_file_is_not_written_in_every_round_and_forgets_removed_pairs(member):
+    await member.offer(1)
     member.files.path.unlink()
     await member.offer(1.1, None, 0.9)
     assert not member.files.path.exists()

@@ -36,6 +36,7 @@ from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import STREAM, Freshness, summarise_table
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 from gossip_price.pricing.reasons import Reason
+from gossip_price.pricing.stream_check import StreamCheck
 from gossip_price.pricing.unchanged import SourceTimers
 
 
@@ -63,6 +64,7 @@ class SourceClient:
         #: The pairs whose most recent quote came from the stream.
         self.streamed: set[str] = set()
         self._stream = stream
+        self._stream_check = StreamCheck(source.name) if stream and source.is_custom else None
         self._clock = clock
         self._freshness = Freshness(source, max_age_s, timers)
         self._throttle = Throttle(source.limit, clock)
@@ -74,6 +76,7 @@ class SourceClient:
             throttle=self._throttle,
             freshness=self._freshness,
             recent=self._recent,
+            stream_check=self._stream_check,
             bounds=bounds,
             timeout_s=timeout_s,
             clock=clock,
@@ -122,6 +125,14 @@ class SourceClient:
     def find_covered(self) -> dict[str, SourceError]:
         """Return the errors of the pairs whose last query reused a quote from before a failure."""
         return self._recent.find_covered(self._results)
+
+    def find_fetched_ms(self, pair: str) -> int | None:
+        """Return when a quote that may be reused was fetched (monotonic), or else None."""
+        return self._recent.find_fetched_ms(pair)
+
+    def find_stream_warning(self) -> str | None:
+        """Return why the stream's prices of some pairs do not count, if so."""
+        return self._stream_check.find_warning() if self._stream_check else None
 
     async def _query(
         self, pairs: Sequence[str], results: dict[str, QuoteResult], observation: Observation
@@ -254,7 +265,7 @@ class SourceClient:
         """Record the stream's valid quotes, leaving the other pairs to be requested over HTTP."""
         if self._stream is None or not observation.is_repeated:
             return
-        quotes = self._stream.get_quotes()
+        quotes: Mapping[str, Quote] = self._stream.get_quotes()
         quiet = self._stream.find_quiet()
         pairs = self._pairs
         timing = observation.timing
@@ -266,6 +277,8 @@ class SourceClient:
                 timing.skew_s,
                 is_needed=self._find_request_misfit(timing, observation.rates) is not None,
             )
+        if self._stream_check is not None:
+            quotes = self._stream_check.select(quotes)
         now = self._clock.now()
         if frozen := self._find_frozen(quotes, now.mono_ms):
             # A request has its own timer, so it would accept the frozen price for as long again.

@@ -68,6 +68,10 @@ class Poller:
             self._keep(pairs, now.mono_ms)
             results.update(new | {pair: quote for pair, (quote, _) in self._quotes.items()})
 
+    def find_fetched_ms(self, pair: str) -> int | None:
+        """Return when the pair's quote was polled (monotonic), or None if none is kept."""
+        return self._quotes[pair][1] if pair in self._quotes else None
+
     def find_covered(self) -> dict[str, SourceError]:
         """Return the errors of the last poll for the pairs that reuse an earlier quote."""
         results = {pair: self._results.get(pair, _UNANSWERED) for pair in self._quotes}

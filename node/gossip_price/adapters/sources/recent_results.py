@@ -61,6 +61,10 @@ class RecentResults:
         failures = self._failures.items()
         return {pair: error for pair, error in failures if isinstance(results.get(pair), Quote)}
 
+    def find_fetched_ms(self, pair: str) -> int | None:
+        """Return when the pair's last result was read (monotonic), or None if none is kept."""
+        return self._results[pair][1] if pair in self._results else None
+
     def lasts(self, request: Request, duration_s: float) -> bool:
         """Return whether a request has results that will be within `maxAge` for that long."""
         oldest_ms = self._clock.now().mono_ms + duration_s * 1_000 - self._freshness.max_age_ms

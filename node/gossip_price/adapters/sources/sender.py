@@ -30,6 +30,7 @@ from gossip_price.ports import Clock
 from gossip_price.pricing.dead_markets import Freshness, summarise_table
 from gossip_price.pricing.quotes import Quote, QuoteResult, SourceError
 from gossip_price.pricing.reasons import Reason
+from gossip_price.pricing.stream_check import StreamCheck
 
 #: An error body with status 200 may also be a wrong path, which must not use up the rate limit in
 #: short rounds. It is not retried if the previous observation ended with one this recently.
@@ -64,6 +65,7 @@ class RequestSender:
         throttle: Throttle,
         freshness: Freshness,
         recent: RecentResults,
+        stream_check: StreamCheck | None,
         bounds: Mapping[str, PriceBounds],
         timeout_s: float,
         clock: Clock,
@@ -77,6 +79,7 @@ class RequestSender:
         self._throttle = throttle
         self._freshness = freshness
         self._recent = recent
+        self._stream_check = stream_check
         self._bounds = bounds
         self._timeout_s = timeout_s
         self._clock = clock
@@ -214,6 +217,8 @@ class RequestSender:
             return _Attempt(results, GOOD if self._is_unknown_market(excerpt) else _BUSY)
         results |= find_shared_entries(self.source, parsed, request, results)
         results |= self._find_frozen(parsed, request, results)
+        if self._stream_check is not None:
+            self._stream_check.record(results)
         self._remember(results, start_ms - age_s * 1_000, context)
         return _Attempt(results, GOOD)
 

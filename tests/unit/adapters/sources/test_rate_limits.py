@@ -133,6 +133,17 @@ async def test_reused_price_expires_with_its_timestamp(exchanges: Exchanges) -> 
     assert (reasons, len(exchanges.urls)) == (["", "", "stale"], 1)
 
 
+async def test_reused_price_keeps_the_age_of_its_answer(exchanges: Exchanges) -> None:
+    exchanges.reply = lambda _url: {"ethereum": {"usd": 2650, "last_updated_at": NOW_S}}
+    node = exchanges.start_node("coingecko")
+    ages_s = []
+    for _ in range(3):
+        await node.observe(["ETH-USD"], 20)
+        ages_s.append(node.find_answer_age_s("ETH-USD"))
+        exchanges.advance(20)
+    assert (ages_s, len(exchanges.urls)) == ([0, 20, 40], 1)
+
+
 async def test_unknown_kraken_pair_is_not_retried(exchanges: Exchanges) -> None:
     table = {"result": {"XETHZUSD": {"c": [3]}}}
     exchanges.reply = lambda url: {"error": ["EQuery:Unknown asset pair"]} if url.query else table

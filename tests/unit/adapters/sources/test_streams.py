@@ -144,6 +144,45 @@ async def test_streamed_prices_are_not_requested() -> None:
         assert venue.http.count("/all") == requests
 
 
+async def test_stream_counts_for_a_pair_once_it_has_agreed_with_a_request(caplog) -> None:
+    async with open_venue() as venue:
+        venue.start()
+        await venue.connect()
+        for wrong in (3151, 6000):
+            await venue.tick("ETH-USD", price=wrong)
+            await venue.tick("BTC-USD", price=3150)
+            assert await venue.observe() == [REQUESTED, 3150]
+        (warning,) = venue.node.warnings
+        assert "gave 3151 for ETH-USD, but a request gave 3000" in warning
+        assert caplog.messages.count("stream_differs") == 1
+
+        await venue.tick("ETH-USD")
+        assert await venue.observe() == [STREAMED, 3150]
+        assert not venue.node.warnings
+        await venue.tick("ETH-USD", price=1000)
+        assert await venue.observe() == [1000, 3150], "it then follows a crash"
+
+
+async def test_market_that_moves_before_the_stream_opens_is_no_difference() -> None:
+    async with open_venue() as venue:
+        venue.start()
+        await venue.connect()
+        venue.http.serve("/all", make_response(json.dumps(dict.fromkeys(PAIRS, 2000))))
+        await venue.tick(*PAIRS, price=2001)
+        assert await venue.observe() == [2000, 2000]
+        assert not venue.node.warnings
+        assert await venue.observe() == [2001, 2001]
+
+
+async def test_stream_counts_if_no_request_has_priced_the_pair() -> None:
+    async with open_venue() as venue:
+        venue.http.serve("/all", make_response("", status=403))
+        venue.start()
+        await venue.connect()
+        await venue.tick(*PAIRS, price=7)
+        assert await venue.observe() == [7, 7]
+
+
 async def test_failed_request_does_not_discard_streamed_prices() -> None:
     async with open_venue() as venue:
         venue.start()
@@ -177,8 +216,8 @@ async def test_a_streamed_price_in_tether_is_converted() -> None:
         rates = venue.http.serve("/rates", make_response('{"USDT-USD": 0.9}'))
         venue.start(Source("rates", rates, ("{pair}",), exclude=("ETH",)))
         await venue.connect(pairs)
-        await venue.tick("ETH-USDT", price=1000)
-        assert await venue.observe(pairs) == [900, 1000]
+        await venue.tick("ETH-USDT", price=3100)
+        assert await venue.observe(pairs) == [2790, 3100]
 
 
 @pytest.mark.parametrize(

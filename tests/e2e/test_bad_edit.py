@@ -14,7 +14,9 @@ from e2e.network import INTERVAL_S, Network, make_network, open_network
 from e2e.price_feed import NAMESPACE, make_feed, make_source
 from e2e.release import Release
 from e2e.rounds import check_no_round_lost, get_round
+from e2e.shell import run_block
 from e2e.waiting import eventually
+from support.manual import read_block
 
 pytestmark = pytest.mark.long
 
@@ -139,6 +141,54 @@ def test_stop_outlasts_an_outage_and_a_deleted_pod_but_not_the_old_vendor(networ
     scale_feed(network, 0)
     eventually("all nodes are updated", lambda: "rollout" not in network.get()["status"], 300)
     network.database.wait_for_price(after=int(time.time()))
+
+
+def repair_in_outage(network: Network, source: dict) -> str:
+    """Give every member the source while its feed is down, and return the stall's message."""
+    scale_feed(network, 0)
+    network.wait_condition("PricesFlowing", "False")
+    generations = read_generations(network)
+    network.patch_spec(price={"sources": [source]})
+    eventually("all nodes are updated", lambda: len(list_updated(network, generations)) == 4, 300)
+    network.wait_condition("NodesReady", "True")
+    scale_feed(network, 1)
+
+    def find_message() -> str | None:
+        message = network.wait_condition("Stalled", "True", "EditWithheld")["message"]
+        return message if "at nodes 0-3" in message and "SOL-USD" in message else None
+
+    return eventually("every member withholds every pair", find_message, 120)
+
+
+@pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
+def test_repair_during_an_outage_is_withheld_until_the_command_confirms_it(network) -> None:
+    source = switch_to_own_feed(network) | {"simulated": False}
+    network.patch_spec(price={"sources": [source]})
+    network.wait_condition("Ready", "True")
+    network.database.wait_for_price(after=int(time.time()))
+    before = {one.pair: one.price for one in network.database.read()}
+    measured.report("status after a wrong repair", repair_in_outage(network, source | {"scale": 2}))
+
+    replace_journal = read_block("run/backup.md", "Replace a journal", platform="Kubernetes")
+    listing = ["exec", f"deployment/{network.name}-node-2", "--", "stat", "--format=%w"]
+    created = network.kubectl(*listing, "/var/lib/gossip-price/journal.sqlite")
+    run_block(network, replace_journal)
+    network.kubectl("rollout", "status", f"deployment/{network.name}-node-2")
+    assert network.kubectl(*listing, "/var/lib/gossip-price/journal.sqlite") != created
+    pod = network.find_node_pods()[2]["metadata"]["name"]
+    assert network.fetch_status(pod)["withheld"].keys() == before.keys()
+
+    # This scale stands for a market that has fallen during the outage.
+    message = repair_in_outage(network, source | {"scale": "0.7"})
+    assert all(0.9 < one.price / before[one.pair] < 1.1 for one in network.database.read())
+    pods = read_pods(network)
+    confirmed = int(time.time())
+    network.cluster.kubectl(*message.rpartition("continue with kubectl ")[2].split())
+    price = network.database.wait_for_price(after=confirmed)
+    measured.report("price after the confirmation", f"{time.time() - confirmed:.0f} s")
+    assert 0.6 < price.price / before[price.pair] < 0.8
+    network.wait_condition("Ready", "True")
+    assert read_pods(network) == pods
 
 
 @pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)

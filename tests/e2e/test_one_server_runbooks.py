@@ -183,6 +183,7 @@ def test_replaced_database(server):
 def test_replaced_journal_and_network_file(server):
     server.run(read_step("Replace a journal", page="run/backup.md"))
     assert "journal.sqlite" in server.run("docker compose exec -T node sh -c 'ls old-*'")
+    assert ".waits" not in server.run("docker compose exec -T node sh -c 'ls old-*'")
     server.wait_for_update(time.time())
 
     update = manual.read_block(FORK, "Update the file")

@@ -29,6 +29,11 @@ class Setting(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
     #: The rollout stopped for a moved price, and not for a crash or a missing price.
     has_moved_price: bool = False
 
+    @property
+    def needs_confirmation(self) -> bool:
+        """Whether only an override that names the pair ends the stop."""
+        return self.has_moved_price and self.part is Part.READING
+
 
 class StoppedEdit(msgspec.Struct, frozen=True):
     """The settings at which a rollout has stopped. `plan.kept_stop` has the rules."""

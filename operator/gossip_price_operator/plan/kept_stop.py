@@ -4,7 +4,8 @@ The new PriceNetwork has the old keys, but neither the status that held the stop
 which to compare prices. The stop is therefore also recorded with the epochs:
 
 1. While a rollout is stopped, the record gets the *stopped settings*: what the edit changed for the
-   pairs at stake. Those of earlier edits in the same stop remain.
+   pairs at stake. It also gets the readings of the pairs whose edit members withhold, because a
+   restore onto new disks has no last price. Those of earlier edits in the same stop remain.
 2. Another PriceNetwork that has any of them creates and updates no node.
 3. The record is removed when the stop ends, or when the user overrides it.
 
@@ -34,6 +35,7 @@ from gossip_price_operator.model.values import (
     Workload,
 )
 from gossip_price_operator.plan.desired import Desired, group_nodes
+from gossip_price_operator.plan.edits import Edits
 from gossip_price_operator.plan.results import Results
 from gossip_price_operator.plan.trial import Trial
 from gossip_price_operator.plan.trial_messages import make_kept_stop
@@ -48,23 +50,48 @@ _HASHES: Final = {Part.READING: hash_reading, Part.SOURCES: hash_sources, Part.L
 def find_kept_stop(desired: Desired, observed: Observed) -> Wait | None:
     """Return a stop if nodes would get settings at which an earlier PriceNetwork had stopped."""
     record = observed.stopped_edit
-    if record is None or desired.is_forced or not _is_being_recreated(desired, observed, record):
+    if record is None or not _is_being_recreated(desired, observed, record):
         return None
-    wanted = [setting for setting in record.settings if _is_wanted(desired, setting)]
+    wanted = [
+        setting for setting in _list_in_force(desired, record) if _is_wanted(desired, setting)
+    ]
     return make_kept_stop(desired, wanted) if wanted else None
 
 
-def review_stopped_edit(desired: Desired, observed: Observed, trial: Trial) -> StoppedEdit | None:
+def review_stopped_edit(
+    desired: Desired, observed: Observed, trial: Trial, edits: Edits
+) -> StoppedEdit | None:
     """Return the record after the members' latest results, or None if there is no stop."""
     record = observed.stopped_edit
-    if desired.is_forced:
+    recorded = _list_in_force(desired, record)
+    stopped = [
+        Setting(Part.READING, hash_reading(desired.pricing, pair), pair, has_moved_price=True)
+        for pair in sorted(edits.withheld)[:_PAIRS_MAX]
+    ]
+    results = trial.results
+    is_stopped = trial.wait is not None and trial.wait.reason == ROLLOUT_STOPPED
+    if results is not None and is_stopped and not desired.is_forced:
+        stopped += _find_stopped_settings(results, trial, recorded)
+    if stopped or is_stopped:
+        # This stop decides about the settings that the spec still has, since some may work by now.
+        earlier = [setting for setting in recorded if not _is_wanted(desired, setting)]
+        settings = tuple(dict.fromkeys((*stopped, *earlier)))[:_SETTINGS_MAX]
+        return StoppedEdit(desired.inputs.uid, settings) if settings else None
+    if record is None or not recorded:
         return None
-    if trial.results is not None and trial.wait and trial.wait.reason == ROLLOUT_STOPPED:
-        return _add_stop(trial.results, trial, record)
-    if record is None:
-        return None
-    is_undecided = trial.wait is not None or bool(trial.record.on_trial)
-    return record if is_undecided or _is_being_recreated(desired, observed, record) else None
+    is_undecided = trial.wait is not None or bool(trial.record.on_trial) or not edits.is_known
+    is_kept = is_undecided or _is_being_recreated(desired, observed, record)
+    return StoppedEdit(record.uid, tuple(recorded)) if is_kept else None
+
+
+def _list_in_force(desired: Desired, record: StoppedEdit | None) -> list[Setting]:
+    """Return the recorded settings that the user has not overridden."""
+    return [
+        setting
+        for setting in (record.settings if record else ())
+        if not desired.is_forced
+        or (setting.needs_confirmation and setting.pair not in desired.confirmed)
+    ]
 
 
 def _is_being_recreated(desired: Desired, observed: Observed, record: StoppedEdit) -> bool:
@@ -74,15 +101,6 @@ def _is_being_recreated(desired: Desired, observed: Observed, record: StoppedEdi
     """
     _, _, updated = group_nodes(desired, observed)
     return record.uid != desired.inputs.uid and len(updated) < len(desired.numbers)
-
-
-def _add_stop(results: Results, trial: Trial, record: StoppedEdit | None) -> StoppedEdit | None:
-    desired = results.desired
-    recorded = () if record is None else record.settings
-    # This stop decides about the settings that the spec still has, since some may work by now.
-    earlier = [setting for setting in recorded if not _is_wanted(desired, setting)]
-    settings = (*_find_stopped_settings(results, trial, recorded), *earlier)
-    return StoppedEdit(desired.inputs.uid, settings[:_SETTINGS_MAX]) if settings else None
 
 
 def _find_stopped_settings(

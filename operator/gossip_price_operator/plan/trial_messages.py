@@ -1,17 +1,19 @@
-"""The waits with which `trial` and `kept_stop` explain their judgement of a rollout."""
+"""The waits with which `trial`, `edits` and `kept_stop` explain their judgement of a rollout."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from decimal import Context, Decimal
 from typing import Final
 
 from gossip_price.network.disagreement import format_basis_points
 from gossip_price.network.pairs import format_pairs
+from gossip_price.parsing.history_limits import format_age
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import Cause, format_nodes, make_printable
 from gossip_price_operator.model.stopped_edit import Part, Setting
 from gossip_price_operator.model.values import (
+    EDIT_WITHHELD,
     ROLLING_OUT,
     ROLLOUT_STOPPED,
     ROLLOUT_WAITING,
@@ -19,6 +21,7 @@ from gossip_price_operator.model.values import (
     Wait,
 )
 from gossip_price_operator.plan.desired import Desired
+from gossip_price_operator.plan.edits import Edits, find_edits
 from gossip_price_operator.plan.price_check import Gap
 from gossip_price_operator.plan.results import Results
 
@@ -26,6 +29,7 @@ _SHOWN_DIGITS: Final = Context(prec=8)
 _REVERT: Final = "revert or correct the edit"
 _WAIT: Final = "wait if the fault will pass"
 _DELIST: Final = "remove a pair that has been delisted"
+_COMMIT: Final = "commit the following annotation if you deploy from Git, or else continue with"
 
 
 def make_ready_wait(outdated: Collection[int]) -> Wait:
@@ -101,15 +105,49 @@ def make_kept_stop(desired: Desired, settings: Sequence[Setting]) -> Wait:
     if any(setting.part is Part.IMAGE for setting in settings):
         parts.append(f"the image {desired.inputs.node_image}")
     has_moved_price = any(setting.has_moved_price for setting in settings)
+    moved = [setting.pair for setting in settings if setting.needs_confirmation]
     fault = "moved a price too far" if has_moved_price else "crashed or lacked a price"
     message = (
         "no node is created or updated, because a rollout had stopped before this PriceNetwork was"
         f" recreated or restored: a member {fault} after a change to {' and '.join(parts)}, which"
-        " the spec still has; remedy: revert or correct that change; if it is right, commit the"
-        " following annotation if you deploy from Git, or else continue with"
-        f" {_format_override(desired)}"
+        f" the spec still has; remedy: revert that change; if it is right, {_COMMIT}"
+        f" {_format_override(desired, moved)}"
     )
     return Wait(ROLLOUT_STOPPED, message, is_stalled=True)
+
+
+def make_withheld_stop(desired: Desired, edits: Edits) -> Wait:
+    """Give the prices of the first pair that members withhold, and name the others."""
+    pair, *others = sorted(edits.withheld)
+    nodes = edits.withheld[pair]
+    first = nodes[min(nodes)]
+    age = f", which was {format_age(first.proven_age)} old" if first.proven_age else ""
+    further = f" (also withheld: {format_pairs(others)})" if others else ""
+    message = (
+        f"{pair} is withheld at {format_nodes(nodes)}: the edited sources gave"
+        f" {_format_price(Decimal(first.price))}, but the last proven price is"
+        f" {_format_price(Decimal(first.proven))}{age}{further}; this exceeds"
+        f" {_format_limit(desired)}; remedy: {_REVERT}; if the new price is right, {_COMMIT}"
+        f" {_format_override(desired, edits.withheld)}"
+    )
+    return Wait(EDIT_WITHHELD, message, is_stalled=True)
+
+
+def describe_edit_hold(desired: Desired, edits: Edits, *, newcomers: int) -> str | None:
+    """Return when this many new members may join, or None if no edit holds them back."""
+    if edits.withheld:
+        return "once no member withholds an edit"
+    if pairs := edits.list_at_risk(newcomers, len(desired.numbers)):
+        return (
+            f"once a member has checked a price of {format_pairs(pairs)} from the edited sources;"
+            f" to skip that check, run {_format_override(desired, pairs)}"
+        )
+    if not edits.is_known and not desired.is_forced and 2 * newcomers > len(desired.numbers):
+        return (
+            "once a member has reported with the current settings; to continue without that, run"
+            f" {_format_override(desired)}"
+        )
+    return None
 
 
 def _make_stop(
@@ -129,20 +167,23 @@ def _format_remedy(results: Results, choices: Sequence[str]) -> str:
 def make_price_stop(results: Results, gaps: Sequence[Gap]) -> PriceStop:
     """Describe the gaps that exceed the limit."""
     desired = results.desired
-    limit = f"spec.price.maxRolloutChange ({format_basis_points(desired.change_max_bp)})"
+    withheld = find_edits(desired, results.observed, results.now).withheld
+    pairs = {gap.pair for gap in gaps}.union(withheld)
     message = (
-        f"{_format_gaps(gaps)}; this exceeds {limit}, so the rollout has stopped before"
-        f" {format_nodes(results.outdated)}; remedy: revert or correct the edit, wait a round if"
-        " the market has moved, or remove a pair that has been delisted; if the new price is"
-        " right, commit the following annotation if you deploy from Git, or else continue with"
-        f" {_format_override(desired)}"
+        f"{_format_gaps(gaps[0], pairs)}; this exceeds {_format_limit(desired)}, so the rollout has"
+        f" stopped before {format_nodes(results.outdated)}; remedy: revert or correct the edit,"
+        " wait a round if the market has moved, or remove a pair that has been delisted; if the new"
+        f" price is right, {_COMMIT} {_format_override(desired, pairs)}"
     )
-    return PriceStop(message=message, rollout_id=desired.rollout_id, pair=gaps[0].pair)
+    return PriceStop(message=message, override=desired.make_override(pairs), pair=gaps[0].pair)
 
 
-def _format_gaps(gaps: Sequence[Gap]) -> str:
-    """Give the prices of the first gap, and the pairs of the others."""
-    first = gaps[0]
+def _format_limit(desired: Desired) -> str:
+    return f"spec.price.maxRolloutChange ({format_basis_points(desired.change_max_bp)})"
+
+
+def _format_gaps(first: Gap, pairs: set[str]) -> str:
+    """Give the prices of the first gap, and name the other pairs."""
     references = []
     if first.signed:
         references.append(f"the last signed price is {_format_price(first.signed)}")
@@ -152,7 +193,7 @@ def _format_gaps(gaps: Sequence[Gap]) -> str:
         f"node {first.node} observes {first.pair} at {_format_price(first.price)}, but"
         f" {' and '.join(references)}"
     )
-    if further := {gap.pair for gap in gaps} - {first.pair}:
+    if further := pairs - {first.pair}:
         text += f" (prices also differ for {format_pairs(sorted(further))})"
     return text
 
@@ -161,6 +202,8 @@ def _format_price(price: Decimal) -> str:
     return f"{price.normalize(_SHOWN_DIGITS):f}"
 
 
-def _format_override(desired: Desired) -> str:
+def _format_override(desired: Desired, pairs: Iterable[str] = ()) -> str:
+    """Return the command that continues the rollout, and confirms the prices of these pairs."""
     target = f"-n {desired.inputs.namespace} pn/{desired.inputs.name}"
-    return f"kubectl annotate --overwrite {target} {names.FORCE_ROLLOUT}={desired.rollout_id}"
+    code = desired.make_override(pairs).format()
+    return f"kubectl annotate --overwrite {target} {names.FORCE_ROLLOUT}={code}"

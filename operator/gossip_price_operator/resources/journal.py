@@ -2,8 +2,9 @@
 
 A journal belongs to one key, and a node refuses another key's. A volume's first key uses the
 default file. Each later key gets a file of its own, and an init container deletes the previous one,
-whose space it needs. The Deployment records the current file and the earlier keys, and so does the
-volume, which outlives it.
+whose space it needs. The new key takes over the waits, the last prices and the timers of frozen
+sources. The Deployment records the current file and the earlier keys, and so does the volume, which
+outlives it.
 """
 
 from __future__ import annotations
@@ -67,10 +68,15 @@ def make_journal_cleanup(identity: Identity, node: Manifest) -> Manifest:
         return {}
     # The patterns include the write-ahead log, the lock and the reserved space.
     others = ["-name", "journal*.sqlite*", "!", "-name", f"{identity.journal}*"]
+    actions = []
+    for suffix in (".waits", ".unchanged"):
+        target = f"{get_journal_file(identity)}{suffix}"
+        actions += ["-name", f"*{suffix}", "-exec", "mv", "{}", target, ";", "-o"]
+    actions = ["(", *actions, "-delete", ")"]
     shared = ("image", "imagePullPolicy", "resources", "securityContext")
     container = {
         "name": "delete-old-journal",
-        "command": ["find", JOURNAL_PATH, "-maxdepth", "1", "-type", "f", *others, "-delete"],
+        "command": ["find", JOURNAL_PATH, "-maxdepth", "1", "-type", "f", *others, *actions],
         "volumeMounts": [{"name": "journal", "mountPath": JOURNAL_PATH}],
         **{field: node[field] for field in shared},
     }

@@ -150,7 +150,7 @@ def compute_status(
         status["nodeRevision"] = observed.completed_revision
     if stop := next((wait for wait in plan.waits if isinstance(wait, PriceStop)), None):
         status["priceStop"] = {
-            "rollout": stop.rollout_id,
+            "rollout": stop.override.format(),
             "pair": stop.pair,
             "message": stop.message,
         }

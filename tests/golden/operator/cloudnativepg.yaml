@@ -505,6 +505,7 @@ data:
     ,\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\": \"a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-2\"\
     ,\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"a-name-that-is-as-long-as-kubernetes-lets-a-nam-340b65f7-node-0\"\
     \n}\n"
+  controls.json: '{}'
 ---
 apiVersion: v1
 kind: Service

@@ -938,6 +938,7 @@ data:
     : \"treasury-node-2\",\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"treasury-node-0\",\n \
     \ \"0xE57bFE9F44b819898F47BF37E5AF72a0783e1141\": \"treasury-node-5\",\n  \"0xd41c057fd1c78805AAC12B0A94a405c0461A6FBb\"\
     : \"treasury-node-6\",\n  \"0xe1AB8145F7E55DC933d51a18c793F901A3A0b276\": \"treasury-node-4\"\n}\n"
+  controls.json: '{"maxRolloutChange":500}'
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -599,6 +599,7 @@ data:
     \n  ],\n  \"admitted\": [],\n  \"listeners\": [],\n  \"announced\": []\n }\n}\n"
   member-names.json: "{\n  \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\": \"open-node-1\",\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\"\
     : \"open-node-2\",\n  \"0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"open-node-0\"\n}\n"
+  controls.json: '{}'
 ---
 apiVersion: v1
 kind: Service

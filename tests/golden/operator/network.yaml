@@ -618,6 +618,7 @@ data:
   member-names.json: "{\n  \"0x1efF47bc3a10a45D4B230B5d10E37751FE6AA718\": \"eth-usd-node-3\",\n  \"0x2B5AD5c4795c026514f8317c7a215E218DcCD6cF\"\
     : \"eth-usd-node-1\",\n  \"0x6813Eb9362372EEF6200f3b1dbC3f819671cBA69\": \"eth-usd-node-2\",\n  \"\
     0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\": \"eth-usd-node-0\"\n}\n"
+  controls.json: '{}'
 ---
 apiVersion: v1
 kind: ServiceAccount

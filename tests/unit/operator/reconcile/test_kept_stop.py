@@ -72,7 +72,7 @@ async def test_recreated_network_says_why_it_has_no_nodes_until_it_is_forced(bad
         stalled = cluster.conditions["Stalled"]
         assert (stalled["status"], stalled["reason"]) == ("True", "RolloutStopped")
         assert cause in stalled["message"]
-        assert "remedy: revert or correct" in stalled["message"]
+        assert "remedy: revert that change;" in stalled["message"]
         assert stalled["message"].endswith(command)
         assert len(stalled["message"]) < MESSAGE_LENGTH_MAX
         assert cluster.conditions["Ready"]["status"] == "False"

@@ -11,7 +11,6 @@ from collections import Counter, defaultdict
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from types import SimpleNamespace
 
 from gossip_price.adapters.wait_files import WaitFiles
 from gossip_price.config.settings import load_source_settings
@@ -74,7 +73,7 @@ class _Pod:
         self.disk.mkdir(parents=True, exist_ok=True)
         for container in cluster.get_pod(number).get("initContainers", ()):
             command = [word.replace(JOURNAL_PATH, str(self.disk)) for word in container["command"]]
-            subprocess.run(command, check=True)  # noqa: S603  # the operator's own command
+            subprocess.run(command, check=True)
         variables = cluster.get_variables(number)
         journal = self.disk / Path(variables["GP_JOURNAL_FILE"]).name
         self.proven = cluster.journals[journal]

@@ -72,7 +72,7 @@ async def start_polled(directory, spec, polled=("acme",)):
     """Return a member whose `polled` sources have just answered, and will again in 5 minutes."""
     for source in spec["price"]["sources"]:
         if source["name"] in polled:
-            source |= POLLED
+            source.update(POLLED)
     member = GuardedMember(directory)
     member.now_s -= member.now_s % 300 + 60
     await member.start(spec)

@@ -13,6 +13,7 @@ import pytest
 
 from gossip_price_operator.cluster import kube as k
 from gossip_price_operator.model import names
+from gossip_price_operator.reconcile import identities
 from support.kube.checking_cluster import start
 from support.kube.market_cluster import PAIRS
 from support.kube.pricing_cluster import make_source, make_spec
@@ -123,7 +124,11 @@ class Story:
 
 @pytest.mark.parametrize("count", [1, 3, 4])
 @pytest.mark.parametrize("seed", SEEDS)
-async def test_no_wrong_edit_is_signed_and_the_command_ends_every_stall(tmp_path, seed, count):
+async def test_no_wrong_edit_is_signed_and_the_command_ends_every_stall(
+    tmp_path, monkeypatch, seed, count
+):
+    keys = random.Random(seed)  # noqa: S311  # the keys decide the order in which members join
+    monkeypatch.setattr(identities, "generate_secret", lambda: keys.randbytes(32))
     story = Story(await start(tmp_path, count), seed, count)
     await story.disturb()
     has_recovered = await story.repair()

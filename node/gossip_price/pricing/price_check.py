@@ -95,7 +95,7 @@ class CheckState(Struct, frozen=True):
 
     trusted: dict[str, str] = {}
     waits: dict[str, Wait] = {}
-    #: The pairs whose trusted reading gives simulated prices, which say nothing about another.
+    #: The pairs whose last price was simulated, and so says nothing about another reading.
     simulated: frozenset[str] = frozenset()
     #: The last proven prices, for when the journal has dropped them or belongs to a new key.
     last: dict[str, LastPrice] = {}
@@ -179,7 +179,8 @@ def review(
     if withheld:
         withheld |= _withhold_derived(withheld, prices, rules)
     trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
-    simulated = state.simulated.difference(rules).union(
+    # The last proven price stays a simulated one until a real source has given a price.
+    simulated = frozenset(pair for pair in state.simulated if not prices.get(pair)).union(
         pair for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
     )
     return Review(replace(state, trusted=trusted, waits=waits, simulated=simulated), withheld)

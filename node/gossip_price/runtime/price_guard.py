@@ -65,7 +65,6 @@ class PriceGuard:
         #: The last proven prices, even after the journal has dropped them or the clock is set back.
         self._proven = {pair: wait.proven for pair, wait in self._state.waits.items()}
         self._proven |= {pair: last.price for pair, last in self._state.last.items()}
-        self._proven |= get_proven()
         #: When those prices were last put into the state, and how many there were.
         self._kept_s = 0
         self._kept_count = 0
@@ -73,7 +72,11 @@ class PriceGuard:
         self._rules: dict[str, PairRules] = {}
         #: The pairs with an edit that nothing has confirmed yet.
         self._edited: list[str] = []
-        self._follow_plans([switch.current.plan])  # the status shows edits from the start
+        # The status shows an edit from the start, and a node records its first settings even if it
+        # is not a member yet.
+        plan = switch.current.plan
+        no_prices = [SourcePrice(pair, 0) for pair in plan.pairs]
+        self._review(self._make_query(is_probe=True), no_prices, [plan])
 
     async def observe(
         self, pairs: Sequence[str], deadline_s: float, last_s: float, max_deviation_bp: int

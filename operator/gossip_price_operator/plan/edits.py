@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from decimal import Decimal
 
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.status_response import StatusWithheld
@@ -25,8 +26,19 @@ class Edits:
     is_known: bool = False
     #: The withheld prices, by pair and node.
     withheld: Mapping[str, Mapping[int, StatusWithheld]] = field(default_factory=dict)
-    #: For each pair that has had no price since an edit, how many members would not check it.
+    #: For each pair that has had no price since an edit, how many members may not check it.
     unchecked: Mapping[str, int] = field(default_factory=dict)
+    #: Whether no member with a last price has reported, although a silent one may have an edit.
+    is_hidden: bool = False
+
+    def rank_withheld(self) -> list[tuple[Decimal, str, int]]:
+        """Return the factor, pair and node of each withheld price, the furthest moved first."""
+        ranked = []
+        for pair, nodes in self.withheld.items():
+            for node, withheld in nodes.items():
+                low, high = sorted((Decimal(withheld.price), Decimal(withheld.proven)))
+                ranked.append((high / low, pair, node))
+        return sorted(ranked, key=lambda entry: (-entry[0], entry[1:]))
 
     def list_at_risk(self, newcomers: int, members: int) -> list[str]:
         """Return the pairs whose first price most of the future `members` would sign unchecked."""
@@ -43,7 +55,10 @@ def find_edits(desired: Desired, observed: Observed, now: int) -> Edits:
     ready = filter(observed.is_up, updated)
     reports = {node: observed.health[node] for node in ready if node in observed.health}
     epoch = EpochChain(observed.file.epochs).get_current(now)
-    members = reports.keys() & list_member_nodes(desired.inputs, [epoch])
+    all_members = set(list_member_nodes(desired.inputs, [epoch]))
+    # During a key rotation, a member's node is briefly in no epoch.
+    all_members |= {node for node, identity in desired.inputs.nodes.items() if identity.retired}
+    members = all_members & reports.keys()
     staying = set(desired.list_pairs(observed.file))
 
     withheld: dict[str, dict[int, StatusWithheld]] = {}
@@ -59,5 +74,6 @@ def find_edits(desired: Desired, observed: Observed, now: int) -> Edits:
     for pair, count in awaiting.items():
         has_price = any(pair in health.observations for health in reports.values())
         if not has_price and pair not in desired.confirmed:
-            unchecked[pair] = len(members) - count
-    return Edits(bool(members), withheld, unchecked)
+            unchecked[pair] = len(all_members) - count
+    is_covered = members == all_members or any(reports[node].prices for node in members)
+    return Edits(bool(members), withheld, unchecked, is_hidden=not is_covered)

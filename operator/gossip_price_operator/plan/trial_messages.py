@@ -117,12 +117,13 @@ def make_kept_stop(desired: Desired, settings: Sequence[Setting]) -> Wait:
 
 
 def make_withheld_stop(desired: Desired, edits: Edits) -> Wait:
-    """Give the prices of the first pair that members withhold, and name the others."""
-    pair, *others = sorted(edits.withheld)
+    """Give the prices of the pair that has moved furthest, because the command confirms all."""
+    _, pair, node = edits.rank_withheld()[0]
+    others = sorted(edits.withheld.keys() - {pair})
     nodes = edits.withheld[pair]
-    first = nodes[min(nodes)]
+    first = nodes[node]
     age = f", which was {format_age(first.proven_age)} old" if first.proven_age else ""
-    further = f" (also withheld: {format_pairs(others)})" if others else ""
+    further = f" (also withheld, and no further off: {format_pairs(others)})" if others else ""
     message = (
         f"{pair} is withheld at {format_nodes(nodes)}: the edited sources gave"
         f" {_format_price(Decimal(first.price))}, but the last proven price is"
@@ -142,9 +143,9 @@ def describe_edit_hold(desired: Desired, edits: Edits, *, newcomers: int) -> str
             f"once a member has checked a price of {format_pairs(pairs)} from the edited sources;"
             f" to skip that check, run {_format_override(desired, pairs)}"
         )
-    if not edits.is_known and not desired.is_forced and 2 * newcomers > len(desired.numbers):
+    if edits.is_hidden and not desired.is_forced:
         return (
-            "once a member has reported with the current settings; to continue without that, run"
+            "once the members have reported with the current settings; to continue without that, run"
             f" {_format_override(desired)}"
         )
     return None
@@ -167,8 +168,11 @@ def _format_remedy(results: Results, choices: Sequence[str]) -> str:
 def make_price_stop(results: Results, gaps: Sequence[Gap]) -> PriceStop:
     """Describe the gaps that exceed the limit."""
     desired = results.desired
-    withheld = find_edits(desired, results.observed, results.now).withheld
-    pairs = {gap.pair for gap in gaps}.union(withheld)
+    withheld = find_edits(desired, results.observed, results.now).rank_withheld()
+    # The command confirms no price that is further off than the one that the message shows.
+    pairs = {pair for _, pair, _ in withheld}
+    pairs -= {pair for ratio, pair, _ in withheld if ratio > gaps[0].ratio}
+    pairs |= {gap.pair for gap in gaps}
     message = (
         f"{_format_gaps(gaps[0], pairs)}; this exceeds {_format_limit(desired)}, so the rollout has"
         f" stopped before {format_nodes(results.outdated)}; remedy: revert or correct the edit,"

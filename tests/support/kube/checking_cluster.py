@@ -155,6 +155,7 @@ class CheckingCluster(FaultyCluster):
             waits = guard.list_waits().items()
             found[number] = replace(
                 found[number],
+                prices=found[number].prices if self.pods[number].proven else (),
                 withheld_edits={
                     pair: describe_withheld(wait)
                     for pair, wait in waits

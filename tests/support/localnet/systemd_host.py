@@ -115,7 +115,10 @@ class Host(Organisation):
         unit = read_directives(self.localise(text).replace("%d", str(credentials)))
         _load_credentials(unit["LoadCredential"], credentials)
         for state in unit["StateDirectory"]:
-            (self.root / "var/lib" / state).mkdir(parents=True, exist_ok=True)
+            # With DynamicUser, systemd keeps the directory behind a link.
+            (self.root / "var/lib/private" / state).mkdir(parents=True, exist_ok=True)
+            if not (link := self.root / "var/lib" / state).exists():
+                link.symlink_to(f"private/{state}")
         variables = [f"CREDENTIALS_DIRECTORY={credentials}", *unit["Environment"]]
         for file in unit["EnvironmentFile"]:
             variables += Path(file).read_text().splitlines()

@@ -324,6 +324,26 @@ async def test_leaving_or_changing_simulated_sources_is_no_edit(tmp_path, after)
     assert await member.run_round() == {ACME: 2}, "the pair with a real source is checked"
 
 
+async def test_correction_of_the_first_real_source_is_not_compared_with_a_simulated_price(tmp_path):
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec(SIMULATED))
+    await member.run_round()
+    await member.start(make_spec({"path": ["typo"]}))
+    assert await member.offer(2) == [None]
+    await member.start(make_spec())
+    assert await member.offer(2) == [2]
+    await member.start(DOUBLED)
+    assert await member.offer(2) == [None]
+
+
+async def test_node_that_is_not_a_member_yet_notices_an_edit(tmp_path):
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec())
+    member.proven[ACME] = ONE  # from the members
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
+
+
 async def test_detour_through_simulated_sources_confirms_no_edit(member):
     await member.start(make_spec(SIMULATED | {"scale": 3}))
     assert await member.offer(1) == [None]

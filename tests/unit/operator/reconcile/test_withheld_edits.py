@@ -43,7 +43,7 @@ async def test_one_command_confirms_a_repair_at_every_member_without_a_restart(t
     assert await end_outage(cluster) == set(PAIRS)
     assert get_stall(cluster) == "EditWithheld"
     message = cluster.conditions["Stalled"]["message"]
-    assert "gave 48000, but the last proven price is 60000 (also withheld: ETH-USD" in message
+    assert "gave 48000, but the last proven price is 60000 (also withheld, and" in message
     assert cluster.list_events("EditWithheld")
 
     cluster.restarts.clear()
@@ -54,6 +54,27 @@ async def test_one_command_confirms_a_repair_at_every_member_without_a_restart(t
     assert get_stall(cluster) is None
     record = cluster.server.objects[k.CONFIG_MAP, "eth-epochs"]
     assert names.STOPPED_EDIT not in record["metadata"]["annotations"]
+
+
+async def test_message_shows_the_pair_that_has_moved_furthest(tmp_path):
+    cluster = await start(tmp_path, 1)
+    await edit_in_outage(cluster, make_spec(PAIRS, make_source("b", aliases={"SOL": "TOK"})))
+    cluster.level = Decimal("0.8")
+    await end_outage(cluster)
+    message = cluster.conditions["Stalled"]["message"]
+    assert message.startswith("SOL-USD is withheld at node 0: the edited sources gave 0.8,")
+    assert message.endswith(":BTC-USD,ETH-USD,SOL-USD")
+
+
+async def test_last_newcomer_waits_while_the_only_member_with_a_price_is_down(tmp_path):
+    cluster = await start(tmp_path, 1)
+    cluster.edit(**GROWTH)
+    while len(cluster.chain.newest.members) == 1:
+        await cluster.run(1)
+    await edit_in_outage(cluster, DOUBLED)
+    cluster.restarting = cluster.list_members()
+    await cluster.run(4, 100)
+    assert len(cluster.chain.newest.members) == 3
 
 
 async def test_command_of_a_price_stop_also_confirms_at_the_members_that_follow(tmp_path):
@@ -160,7 +181,7 @@ async def test_stall_outlasts_a_restart_and_a_restore_onto_new_disks(tmp_path, c
         cluster.edit(GOOD)
     else:
         cluster.force()
-    await cluster.complete()
+    await cluster.run(4)
     assert not cluster.next_round()
 
 

@@ -145,8 +145,8 @@ def describe_edit_hold(desired: Desired, edits: Edits, *, newcomers: int) -> str
         )
     if edits.is_hidden and not desired.is_forced:
         return (
-            "once the members have reported with the current settings; to continue without that, run"
-            f" {_format_override(desired)}"
+            "once the members have reported with the current settings; to continue without that,"
+            f" run {_format_override(desired)}"
         )
     return None
 

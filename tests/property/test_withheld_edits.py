@@ -28,13 +28,26 @@ class Story:
         self.count = count
         self.is_right = True
         self.keys = {}
+        self.unprotected = set()
         #: The commands that the user ran for a right edit, and the rounds that lacked a price.
         self.commands = self.lost = self.wrong = 0
 
     def edit(self, scale=None):
         self.is_right = scale is None
+        self.unprotected |= self.list_unknown_pairs()
         fields = {"scale": scale} if scale else {}
         self.cluster.edit(make_spec(PAIRS, make_source(self.rng.choice("abc"), **fields)))
+
+    def list_unknown_pairs(self):
+        """Return the pairs of which a quorum has had no price since it joined."""
+        cluster = self.cluster
+        newest = cluster.chain.newest
+        known = {}
+        for journal, prices in cluster.journals.items():
+            known.setdefault(journal.parent, set()).update(prices)
+        counts = {pair: sum(pair in pairs for pairs in known.values()) for pair in PAIRS}
+        spare = len(newest.members) - newest.minimum_signers
+        return {pair for pair in PAIRS if counts[pair] <= spare}
 
     def edit_wrongly(self):
         self.edit(self.rng.choice(["0.5", "2", "100"]))
@@ -82,7 +95,7 @@ class Story:
 
     def run_round(self):
         self.lost += bool(self.cluster.next_round())
-        self.wrong += bool(self.cluster.wrong)
+        self.wrong += bool(self.cluster.wrong - self.unprotected)
 
     async def disturb(self, *, has_mistakes=True):
         weights = {

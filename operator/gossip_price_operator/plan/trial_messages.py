@@ -134,21 +134,25 @@ def make_withheld_stop(desired: Desired, edits: Edits) -> Wait:
     return Wait(EDIT_WITHHELD, message, is_stalled=True)
 
 
-def describe_edit_hold(desired: Desired, edits: Edits, *, newcomers: int) -> str | None:
-    """Return when this many new members may join, or None if no edit holds them back."""
+def find_edit_hold(desired: Desired, edits: Edits, newcomers: Collection[int]) -> Wait | None:
+    """Return why these nodes must not become members yet, if they could sign an unchecked edit."""
+    if not newcomers:
+        return None
     if edits.withheld:
-        return "once no member withholds an edit"
-    if pairs := edits.list_at_risk(newcomers, len(desired.numbers)):
-        return (
+        when = "once no member withholds an edit"
+    elif pairs := edits.list_at_risk(len(newcomers), len(desired.numbers)):
+        when = (
             f"once a member has checked a price of {format_pairs(pairs)} from the edited sources;"
             f" to skip that check, run {_format_override(desired, pairs)}"
         )
-    if edits.is_hidden and not desired.is_forced:
-        return (
+    elif edits.is_hidden and not desired.is_forced:
+        when = (
             "once the members have reported with the current settings; to continue without that,"
             f" run {_format_override(desired)}"
         )
-    return None
+    else:
+        return None
+    return Wait("NewNodesNotReady", f"{format_nodes(newcomers)}: will join an epoch {when}")
 
 
 def _make_stop(

@@ -193,8 +193,9 @@ async def test_new_key_keeps_the_wait_and_the_timers_and_may_join(tmp_path):
     for suffix in ("", "-wal", ".unchanged"):
         (disk / f"journal.sqlite{suffix}").write_text("old")
     entry = cluster.add_keys(2, 50)
-    cluster.set_keys(entry)
-    await cluster.run(16, 200)
+    cluster.set_keys(entry, nodes={"count": 5})
+    await cluster.run(20, 200)
+    assert len(cluster.chain.newest.members) == 4
     assert entry["address"] in {member.address for member in cluster.chain.newest.members}
     assert cluster.pods[2].guard.list_waits().keys() == set(PAIRS)
     journal = f"journal-{entry['address'].lower()}.sqlite"

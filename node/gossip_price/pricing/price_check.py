@@ -95,8 +95,9 @@ class CheckState(Struct, frozen=True):
 
     trusted: dict[str, str] = {}
     waits: dict[str, Wait] = {}
-    #: The pairs whose last price was simulated, and so says nothing about another reading.
-    simulated: frozenset[str] = frozenset()
+    #: The pairs whose last proven price is simulated, and so says nothing about another reading.
+    #: Each has the round of that price, or 0 while its sources are simulated too.
+    simulated: dict[str, int] = {}
     #: The last proven prices, for when the journal has dropped them or belongs to a new key.
     last: dict[str, LastPrice] = {}
 
@@ -144,9 +145,14 @@ def review(
     waits = dict(state.waits)
     withheld = {}
     edited = []
+    simulated = {}
+    for pair, since in state.simulated.items():
+        proven_round = query.find_proven_round(pair)
+        if since in (0, proven_round):
+            simulated[pair] = proven_round
     for pair, own in rules.items():
         price = prices[pair]
-        if pair not in trusted or pair in state.simulated:
+        if pair not in trusted or pair in simulated:
             trusted[pair] = own.reading  # this is no edit, even if it gives no price
         is_edited = trusted[pair] != own.reading
         before = waits.pop(pair, None)
@@ -179,20 +185,16 @@ def review(
     if withheld:
         withheld |= _withhold_derived(withheld, prices, rules)
     trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
-    # The last proven price stays a simulated one until a real source has given a price.
-    simulated = frozenset(pair for pair in state.simulated if not prices.get(pair)).union(
-        pair for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
-    )
+    simulated |= {
+        pair: 0 for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
+    }
     return Review(replace(state, trusted=trusted, waits=waits, simulated=simulated), withheld)
 
 
 def list_edited(state: CheckState, rules: Mapping[str, PairRules]) -> list[str]:
     """Return the pairs with an edit that nothing has confirmed yet."""
-    return [
-        pair
-        for pair, own in rules.items()
-        if state.trusted.get(pair, own.reading) != own.reading and pair not in state.simulated
-    ]
+    trusted = state.trusted
+    return [pair for pair, own in rules.items() if trusted.get(pair, own.reading) != own.reading]
 
 
 def confirm(
@@ -245,7 +247,7 @@ def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:
     return CheckState(
         trusted={pair: reading for pair, reading in state.trusted.items() if pair in pairs},
         waits={pair: wait for pair, wait in state.waits.items() if pair in pairs},
-        simulated=state.simulated & pairs,
+        simulated={pair: since for pair, since in state.simulated.items() if pair in pairs},
         last={pair: last for pair, last in state.last.items() if pair in pairs},
     )
 

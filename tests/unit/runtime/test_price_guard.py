@@ -330,10 +330,21 @@ async def test_correction_of_the_first_real_source_is_not_compared_with_a_simula
     await member.run_round()
     await member.start(make_spec({"path": ["typo"]}))
     assert await member.offer(2) == [None]
+    await member.start(DOUBLED, may_probe=True)
     await member.start(make_spec())
     assert await member.offer(2) == [2]
     await member.start(DOUBLED)
     assert await member.offer(2) == [None]
+
+
+async def test_real_price_of_the_other_members_ends_the_simulated_one(tmp_path):
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec(SIMULATED))
+    await member.run_round()
+    await member.start(make_spec({"path": ["typo"]}))
+    member.rounds[ACME] += 60
+    await member.start(DOUBLED)
+    assert await member.offer(1) == [None]
 
 
 async def test_node_that_is_not_a_member_yet_notices_an_edit(tmp_path):

@@ -195,7 +195,7 @@ async def test_new_key_keeps_the_wait_and_the_timers_and_may_join(tmp_path):
     entry = cluster.add_keys(2, 50)
     cluster.set_keys(entry, nodes={"count": 5})
     await cluster.run(20, 200)
-    assert len(cluster.chain.newest.members) == 4
+    assert cluster.list_members() == {0, 1, 2, 3}
     assert entry["address"] in {member.address for member in cluster.chain.newest.members}
     assert cluster.pods[2].guard.list_waits().keys() == set(PAIRS)
     journal = f"journal-{entry['address'].lower()}.sqlite"

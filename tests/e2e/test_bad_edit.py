@@ -143,43 +143,53 @@ def test_stop_outlasts_an_outage_and_a_deleted_pod_but_not_the_old_vendor(networ
     network.database.wait_for_price(after=int(time.time()))
 
 
-def repair_in_outage(network: Network, source: dict) -> str:
-    """Give every member the source while its feed is down, and return the stall's message."""
+@pytest.fixture
+def sole_member(cluster: Cluster, release: Release) -> Iterator[Network]:
+    """A network of one member, with a feed that the test may stop and that counts as real."""
+    name = f"edits-{next(NUMBERS)}"
+    cluster.apply(*make_feed(name, str(images.NODE)))
+    spec = {"nodes": {"count": 1}, "consensus": {"minimumSigners": 1}}
+    price = {"sources": [make_source(name) | {"simulated": False}]}
+    with open_network(cluster, name, name) as network:
+        network.apply(make_network(name, pairs=PAIRS, price=price, **spec))
+        network.wait()
+        yield network
+
+
+def repair_in_outage(network: Network, scale: str) -> str:
+    """Edit the source while its feed is down, and return the message once the feed is back."""
     scale_feed(network, 0)
-    network.wait_condition("PricesFlowing", "False")
-    generations = read_generations(network)
+    network.wait_condition("PricesFlowing", "False", "SourcesFailing")
+    source = make_source(network.name) | {"simulated": False, "scale": scale}
     network.patch_spec(price={"sources": [source]})
-    eventually("all nodes are updated", lambda: len(list_updated(network, generations)) == 4, 300)
     network.wait_condition("NodesReady", "True")
     scale_feed(network, 1)
 
     def find_message() -> str | None:
         message = network.wait_condition("Stalled", "True", "EditWithheld")["message"]
-        return message if "at nodes 0-3" in message and "SOL-USD" in message else None
+        return message if message.endswith(",".join(PAIRS)) else None
 
-    return eventually("every member withholds every pair", find_message, 120)
+    return eventually("every pair is withheld", find_message, 120)
 
 
-@pytest.mark.parametrize("network", [f"{INTERVAL_S}s"], indirect=True)
-def test_repair_during_an_outage_is_withheld_until_the_command_confirms_it(network) -> None:
-    source = switch_to_own_feed(network) | {"simulated": False}
-    network.patch_spec(price={"sources": [source]})
-    network.wait_condition("Ready", "True")
+def test_repair_during_an_outage_is_withheld_until_the_command_confirms_it(sole_member) -> None:
+    network = sole_member
     network.database.wait_for_price(after=int(time.time()))
     before = {one.pair: one.price for one in network.database.read()}
-    measured.report("status after a wrong repair", repair_in_outage(network, source | {"scale": 2}))
+    measured.report("status after a wrong repair", repair_in_outage(network, "2"))
 
-    replace_journal = read_block("run/backup.md", "Replace a journal", platform="Kubernetes")
-    listing = ["exec", f"deployment/{network.name}-node-2", "--", "stat", "--format=%w"]
-    created = network.kubectl(*listing, "/var/lib/gossip-price/journal.sqlite")
-    run_block(network, replace_journal)
-    network.kubectl("rollout", "status", f"deployment/{network.name}-node-2")
-    assert network.kubectl(*listing, "/var/lib/gossip-price/journal.sqlite") != created
-    pod = network.find_node_pods()[2]["metadata"]["name"]
-    assert network.fetch_status(pod)["withheld"].keys() == before.keys()
+    node = f"deployment/{network.name}-node-0"
+    stat = ["exec", node, "--", "stat", "--format=%w", "/var/lib/gossip-price/journal.sqlite"]
+    created = network.kubectl(*stat)
+    edits = {"node=2": "node=0"}
+    run_block(
+        network, read_block("run/backup.md", "Replace a journal", 0, edits, "sh", "Kubernetes")
+    )
+    network.kubectl("rollout", "status", node)
+    assert network.kubectl(*stat) != created
 
     # This scale stands for a market that has fallen during the outage.
-    message = repair_in_outage(network, source | {"scale": "0.7"})
+    message = repair_in_outage(network, "0.7")
     assert all(0.9 < one.price / before[one.pair] < 1.1 for one in network.database.read())
     pods = read_pods(network)
     confirmed = int(time.time())

@@ -145,11 +145,7 @@ def review(
     waits = dict(state.waits)
     withheld = {}
     edited = []
-    simulated = {}
-    for pair, since in state.simulated.items():
-        proven_round = query.find_proven_round(pair)
-        if since in (0, proven_round):
-            simulated[pair] = proven_round
+    simulated = _find_simulated(state, query)
     for pair, own in rules.items():
         price = prices[pair]
         if pair not in trusted or pair in simulated:
@@ -275,6 +271,12 @@ def describe_wait(pair: str, wait: Wait) -> str:
 def show_price(units: int) -> str:
     """Format a price for a message."""
     return shorten(Decimal(units).scaleb(-PRICE_DECIMALS))
+
+
+def _find_simulated(state: CheckState, query: Query) -> dict[str, int]:
+    """Return `state.simulated` without the pairs for which a real price has been proven since."""
+    rounds = {pair: query.find_proven_round(pair) for pair in state.simulated}
+    return {pair: rounds[pair] for pair in rounds if state.simulated[pair] in (0, rounds[pair])}
 
 
 def _list_read(plan: Plan, pair: str) -> set[str]:

@@ -141,16 +141,17 @@ def review(
 
     `proven` has the last proven prices.
     """
-    trusted = dict(state.trusted)
+    newly_trusted = {}
     waits = dict(state.waits)
     withheld = {}
     edited = []
     simulated = _find_simulated(state, query)
     for pair, own in rules.items():
         price = prices[pair]
-        if pair not in trusted or pair in simulated:
-            trusted[pair] = own.reading  # this is no edit, even if it gives no price
-        is_edited = trusted[pair] != own.reading
+        is_edited = state.trusted.get(pair) != own.reading
+        if is_edited and (pair not in state.trusted or pair in simulated):
+            newly_trusted[pair] = own.reading  # this is no edit, even if it gives no price
+            is_edited = False
         before = waits.pop(pair, None)
         reference = proven.get(pair)
 
@@ -180,7 +181,8 @@ def review(
 
     if withheld:
         withheld |= _withhold_derived(withheld, prices, rules)
-    trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
+    newly_trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
+    trusted = state.trusted | newly_trusted if newly_trusted else state.trusted
     simulated |= {
         pair: 0 for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
     }

@@ -167,9 +167,7 @@ def review(
 
         wait = None
         if is_edited:
-            found = Wait(Reason.EDIT, query.round, own.reading, price, reference, first_price=price)
-            if proven_round := query.find_proven_round(pair):
-                found = replace(found, proven_age_s=max(0, query.round - proven_round))
+            found = _start_edit_wait(pair, own.reading, price, reference, query)
             wait = _check_edit(found, before, max_edit_bp)
         if wait is None and _is_far(price, reference, own.max_jump_bp):
             found = Wait(Reason.JUMP, query.round, own.reading, price, reference)
@@ -183,9 +181,7 @@ def review(
         withheld |= _withhold_derived(withheld, prices, rules)
     newly_trusted |= {pair: rules[pair].reading for pair in edited if pair not in withheld}
     trusted = state.trusted | newly_trusted if newly_trusted else state.trusted
-    simulated |= {
-        pair: 0 for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
-    }
+    simulated |= _mark_simulated(trusted, rules)
     return Review(replace(state, trusted=trusted, waits=waits, simulated=simulated), withheld)
 
 
@@ -281,9 +277,24 @@ def _find_simulated(state: CheckState, query: Query) -> dict[str, int]:
     return {pair: rounds[pair] for pair in rounds if state.simulated[pair] in (0, rounds[pair])}
 
 
+def _mark_simulated(trusted: Mapping[str, str], rules: Mapping[str, PairRules]) -> dict[str, int]:
+    """Return the entries of `CheckState.simulated` for the pairs that sign simulated prices."""
+    return {
+        pair: 0 for pair, own in rules.items() if own.is_simulated and trusted[pair] == own.reading
+    }
+
+
 def _list_read(plan: Plan, pair: str) -> set[str]:
     """Return the pair, or the components that are read from sources in its place."""
     return plan.list_components(pair) - plan.derived.keys()
+
+
+def _start_edit_wait(pair: str, reading: str, price: int, proven: int, query: Query) -> Wait:
+    proven_round = query.find_proven_round(pair) or query.round
+    age_s = max(0, query.round - proven_round)
+    return Wait(
+        Reason.EDIT, query.round, reading, price, proven, first_price=price, proven_age_s=age_s
+    )
 
 
 def _check_edit(found: Wait, before: Wait | None, limit_bp: int) -> Wait | None:

@@ -2,12 +2,23 @@
 
 The reconciler, the pricing rules, the members' price check and their files are real. The API
 server, the pods, the exchange and the consensus are imitated by `CheckingCluster`.
+
+Run as a program, this prints the commands and the lost rounds of its first N seeds:
+
+    PYTHONPATH=tests python tests/property/test_withheld_edits.py N
 """
 
+import asyncio
+import logging
 import os
 import random
 import re
+import sys
 from decimal import Decimal
+from itertools import product
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
 
 import pytest
 
@@ -135,15 +146,35 @@ class Story:
         return False
 
 
-@pytest.mark.parametrize("count", [1, 3, 4])
-@pytest.mark.parametrize("seed", SEEDS)
-async def test_no_wrong_edit_is_signed_and_the_command_ends_every_stall(
-    tmp_path, monkeypatch, seed, count
-):
+async def tell(directory, seed, count, *, has_mistakes=True):
+    """Run a story, check its guarantees and return it."""
     keys = random.Random(seed)  # noqa: S311  # the keys decide the order in which members join
-    monkeypatch.setattr(identities, "generate_secret", lambda: keys.randbytes(32))
-    story = Story(await start(tmp_path, count), seed, count)
-    await story.disturb()
-    has_recovered = await story.repair()
+    with patch.object(identities, "generate_secret", lambda: keys.randbytes(32)):
+        story = Story(await start(directory, count), seed, count)
+        await story.disturb(has_mistakes=has_mistakes)
+        has_recovered = await story.repair()
     assert not story.wrong
     assert has_recovered, story.cluster.conditions["Ready"]
+    return story
+
+
+@pytest.mark.parametrize("count", [1, 3, 4])
+@pytest.mark.parametrize("seed", SEEDS)
+async def test_no_wrong_edit_is_signed_and_the_command_ends_every_stall(tmp_path, seed, count):
+    await tell(tmp_path, seed, count)
+
+
+async def print_totals(seeds):
+    for has_mistakes, count in product((True, False), (1, 3, 4)):
+        commands = lost = 0
+        for seed in range(seeds):
+            with TemporaryDirectory() as directory:
+                story = await tell(Path(directory), seed, count, has_mistakes=has_mistakes)
+            commands += story.commands
+            lost += story.lost
+        print(f"{count=} {has_mistakes=} {commands=} {lost=}", flush=True)
+
+
+if __name__ == "__main__":
+    logging.disable()
+    asyncio.run(print_totals(int(sys.argv[1])))

@@ -248,6 +248,43 @@ spec:
                       maximum: 3888000
                       minLength: 1
                       maxLength: 21
+                    halted:
+                      type: boolean
+                      description: Whether members drop its price, and those that need it. A change applies
+                        without a restart or a rollout.
+                    hours:
+                      type: object
+                      description: When its market is open. In other rounds, members drop its price, and
+                        none is overdue. A change applies without a restart or a rollout.
+                      properties:
+                        zone:
+                          type: string
+                          description: An IANA time zone, such as `America/New_York`.
+                          minLength: 1
+                          maxLength: 1024
+                        open:
+                          type: array
+                          description: The periods in which the market is open, such as `Mon-Fri 09:30-16:00`,
+                            `Sun 17:00-Fri 17:00` or `2027-11-08 18:00-19:00`. A period excludes its end.
+                          maxItems: 128
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 1024
+                            description: An entry of `open`.
+                        closed:
+                          type: array
+                          description: Exceptions from `open`, in the same forms, such as the holiday
+                            `2027-01-18` or the early close `2027-11-26 13:00-24:00`.
+                          maxItems: 128
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 1024
+                            description: An entry of `closed`.
+                      required:
+                      - zone
+                      - open
                     name:
                       type: string
                       description: The pair, as BASE-QUOTE in upper case.
@@ -327,6 +364,10 @@ spec:
                     - maxJump
                   - required:
                     - jumpDelay
+                  - required:
+                    - halted
+                  - required:
+                    - hours
                   - required:
                     - band
               networkId:
@@ -1214,6 +1255,44 @@ spec:
                           maximum: 3888000
                           minLength: 1
                           maxLength: 21
+                        halted:
+                          type: boolean
+                          description: Whether members drop its price, and those that need it. A change
+                            applies without a restart or a rollout.
+                        hours:
+                          type: object
+                          description: When its market is open. In other rounds, members drop its price,
+                            and none is overdue. A change applies without a restart or a rollout.
+                          properties:
+                            zone:
+                              type: string
+                              description: An IANA time zone, such as `America/New_York`.
+                              minLength: 1
+                              maxLength: 1024
+                            open:
+                              type: array
+                              description: The periods in which the market is open, such as `Mon-Fri 09:30-16:00`,
+                                `Sun 17:00-Fri 17:00` or `2027-11-08 18:00-19:00`. A period excludes its
+                                end.
+                              maxItems: 128
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: An entry of `open`.
+                            closed:
+                              type: array
+                              description: Exceptions from `open`, in the same forms, such as the holiday
+                                `2027-01-18` or the early close `2027-11-26 13:00-24:00`.
+                              maxItems: 128
+                              items:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: An entry of `closed`.
+                          required:
+                          - zone
+                          - open
                         name:
                           type: string
                           description: The component or conversion rate, as BASE-QUOTE in upper case.
@@ -1257,6 +1336,10 @@ spec:
                         - maxSpread
                       - required:
                         - staleAfter
+                      - required:
+                        - halted
+                      - required:
+                        - hours
                   weights:
                     type: string
                     description: 'How sources are weighted in a node''s median: `Equal`, or `Volume` for
@@ -4768,7 +4851,8 @@ spec:
                 default: Retain
               paused:
                 type: boolean
-                description: 'Suspends reconciliation: the operator changes none of the network''s resources.'
+                description: 'Suspends reconciliation: the operator changes none of the network''s resources,
+                  except to pass on `halted` and `hours`.'
                 default: false
             x-kubernetes-validations:
             - rule: '!(has(self.consensus) && has(self.consensus.minimumSigners)) || self.consensus.minimumSigners
@@ -4886,6 +4970,9 @@ spec:
                   pricesAgreed:
                     type: boolean
                     description: Its other prices have matched those of the outdated members.
+                  stopped:
+                    type: boolean
+                    description: It has stopped the rollout, which no halt or closing ends.
                   edit:
                     type: string
                     description: A hash of the latest edit that a node was able to try.

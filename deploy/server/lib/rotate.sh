@@ -131,10 +131,10 @@ start_second_node() {
     fail "the node for the new key does not start; correct what its log names, and repeat this command"
 }
 
-# wait_for_price HOST
+# wait_for_price HOST. While no pair is due, the handovers alone show that both keys work.
 wait_for_price() {
-    shell cli 'gossip-price network wait network.json --url "http://$1:8080"' "$1" </dev/null ||
-        fail "$UNFINISHED"
+    shell cli 'gossip-price network wait network.json --allow-idle --url "http://$1:8080"' "$1" \
+        </dev/null || fail "$UNFINISHED"
 }
 
 remove_second_node() {

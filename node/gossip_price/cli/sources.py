@@ -46,8 +46,10 @@ from gossip_price.config.settings import (
     load_source_settings,
     read_raw_settings,
 )
+from gossip_price.formats.pair_states import describe_idle, make_idle
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
+from gossip_price.markets.gates import Gates, Idle, spread
 from gossip_price.markets.plan import Plan
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
@@ -66,6 +68,7 @@ from gossip_price.pricing.combining import (
 )
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
+from gossip_price.runtime.controls_watch import ControlsWatch
 
 EXIT_OK: Final = 0
 EXIT_SOURCE_PROBLEM: Final = 1
@@ -90,6 +93,13 @@ class _Query(NamedTuple):
     max_deviation_bp: int = MAX_DEVIATION_BP
     timing: Timing | None = None
     others: Sequence[str] = ()
+    gates: Gates = Gates()
+    #: The time that decides which pairs are idle.
+    now_s: int = 0
+
+    @property
+    def gated(self) -> dict[str, Idle]:
+        return self.gates.find_idle(self.now_s)
 
 
 class _Results(NamedTuple):
@@ -140,7 +150,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
         " --cross-check compares the default source with the others. Exit codes: 0 all sources"
         " agree; 1 a source failed or deviates by more than 1%, a pair, component or conversion"
         " rate has no price, a pool's tokens are in the wrong order, or a pair has too few sources"
-        " that are fast enough for the interval; 2 the configuration is invalid and no source was"
+        " that are fast enough for the interval, unless the pair is halted or closed;"
+        " 2 the configuration is invalid and no source was"
         " queried."
     )
 
@@ -169,7 +180,9 @@ def run(options: argparse.Namespace) -> int:
     if options.cross_check:
         outcome = _combine_configured(query, outcome.by_source)
         comparisons = _cross_check(query, prices, results.responses, outcome)
-    unpriced = list(outcome.list_unpriced())
+    unneeded = outcome.unneeded
+    unpriced = [one for one in outcome.list_unpriced() if one.pair not in unneeded]
+    idle = make_idle(query.gates, spread(query.gated, outcome.plan), query.now_s, query.now_s)
 
     if options.json:
         print(
@@ -178,6 +191,7 @@ def run(options: argparse.Namespace) -> int:
                 bands,
                 results.pools,
                 unpriced,
+                idle=idle,
                 warnings=warnings,
                 comparisons=comparisons,
             )
@@ -193,15 +207,16 @@ def run(options: argparse.Namespace) -> int:
             expected_unlisted=_find_expected_unlisted(query, results.responses, unpriced),
             now_ms=now_ms,
         )
+        lines += describe_idle(idle)
         lines += [f"warning: {one}" for one in warnings]
         if comparisons is not None:
             lines += ["", *map(format_comparison, comparisons)]
         print("\n".join(lines))
 
     if comparisons is None:
-        is_ok = not any(map(_has_problem, results.responses))
+        is_ok = not any(_has_problem(one) for one in results.responses if one.pair not in unneeded)
     else:
-        is_ok = not any(one.problem for one in comparisons)
+        is_ok = not any(one.problem for one in comparisons if one.pair not in unneeded)
     if is_ok and not unpriced and not late_pairs and not reversals:
         return EXIT_OK
     if query.settings.read_source_proxy() is None and (unused := find_unused_proxies(os.environ)):
@@ -245,7 +260,16 @@ def _read_query(options: argparse.Namespace) -> _Query:
         max_deviation_bp=max_deviation_bp,
         timing=timing,
         others=[pair for pair in manifest_pairs if pair not in pairs],
+        gates=spec.gates if spec else _read_gates(given.get("GP_NETWORK_FILE")),
+        now_s=int(time.time()),
     )
+
+
+def _read_gates(network_file: str | None) -> Gates:
+    """Return the gates that a node without a manifest has. Raises SettingsError."""
+    if not network_file:
+        return Gates()
+    return ControlsWatch(Path(network_file), pricing="", max_edit_bp=None).controls.gates or Gates()
 
 
 def _add_presets(configured: SourceSettings, *, is_cross_check: bool) -> SourceSettings:
@@ -278,7 +302,7 @@ async def _query_sources(query: _Query) -> _Results:
         requested = list_requested_pairs(query.pairs, settings.sources, settings.derived)
         sending_s = min(len(requested), SEPARATE_PAIRS_MAX) // 2
         deadline_s = settings.source_timeout_s + TIMEOUT_MARGIN_S + sending_s
-        prices = await source.probe(query.pairs, deadline_s, query.max_deviation_bp)
+        prices = await source.probe(query.pairs, deadline_s, query.max_deviation_bp, query.gated)
         responses = source.describe()
         described = msgspec.to_builtins(describe_sources(source))
         outcome = source.outcome
@@ -340,7 +364,8 @@ def _combine_configured(query: _Query, by_source: ResultsBySource) -> Combinatio
         # A cross-check also asks the configured presets that a pair does not name.
         given = by_source[name]
         own[name] |= {pair: given[pair] for pair in planned.requested if pair in given}
-    return Combination(plan, own, is_weighted=query.configured.weights is Weights.VOLUME)
+    is_weighted = query.configured.weights is Weights.VOLUME
+    return Combination(plan, own, is_weighted=is_weighted, gated=query.gated)
 
 
 def _find_expected_unlisted(
@@ -470,7 +495,7 @@ def _cross_check(
 
 def _has_problem(response: SourceAnswer) -> bool:
     """Return whether a source failed or deviates. Not listing a pair is not a failure."""
-    is_wrong = response.reason not in (None, Reason.UNLISTED)
+    is_wrong = response.reason not in (None, Reason.UNLISTED, Reason.HALTED, Reason.CLOSED)
     return is_wrong or abs(response.deviation_bp or 0) > MAX_DEVIATION_BP
 
 

@@ -7,6 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
+import msgspec
+
 from gossip_price.adapters.sources import SourceAnswer
 from gossip_price.adapters.sources.cross_check import Comparison
 from gossip_price.adapters.sources.pools.description import PoolDescription, Token
@@ -14,6 +16,7 @@ from gossip_price.adapters.sources.response import show
 from gossip_price.markets.chain_markets import NATIVE
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, shorten
 from gossip_price.markets.table import Role
+from gossip_price.network.status_response import StatusIdle
 from gossip_price.pricing.combining import Unpriced
 from gossip_price.pricing.pool_median import SAMPLES, describe_depth
 from gossip_price.proofs.proof import format_price
@@ -41,6 +44,7 @@ def format_json(
     pools: Pools,
     unpriced: Sequence[Unpriced],
     *,
+    idle: Mapping[str, StatusIdle],
     warnings: Sequence[str],
     comparisons: Sequence[Comparison] | None,
 ) -> str:
@@ -54,6 +58,8 @@ def format_json(
     if pools:
         output["pools"] = [_encode_pool(*key, pool) for key, pool in pools.items()]
     output["unpriced"] = [one._asdict() for one in unpriced]
+    if idle:
+        output["idle"] = msgspec.to_builtins(idle)
     output["warnings"] = warnings
     if comparisons is not None:
         output["crossCheck"] = [one._asdict() for one in comparisons]

@@ -221,6 +221,8 @@ def _explain_member(view: Evidence, author: Label) -> Iterator[_Finding]:
                 yield _Finding(author, f"{{who}} converted at {one.pair} {float(one.price):.3g}")
     elif main.reason in (Reason.JUMP, Reason.EDIT):
         yield _Finding(author, "{who} withheld the price: ", suffix=main.detail or "")
+    elif main.reason in (Reason.HALTED, Reason.CLOSED):
+        yield _Finding(author, "{who} dropped the price: ", suffix=main.detail or "")
     elif lacking := next((one for one in inputs if not one.price), None):
         yield _Finding(author, f"{{who}} had no {lacking.pair} {lacking.role}")
     elif main.reason == Reason.OUT_OF_RANGE:

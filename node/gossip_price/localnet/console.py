@@ -104,6 +104,7 @@ class LiveLog:
         self._reports: OrderedDict[str, _Report] = OrderedDict()
         self._last_printed: OrderedDict[tuple[object, ...], float] = OrderedDict()
         self._without_store: set[str] = set()
+        self._idle_text = ""
 
     # used by JsonLog
     def log_event(self, event: str, text: str, *, style: str = "", **fields: object) -> None:  # noqa: ARG002
@@ -127,6 +128,7 @@ class LiveLog:
         printers = {
             "price_jumped": self._print_price_jump,
             "price_withheld": self._print_withheld_price,
+            "idle_pairs": self._print_idle_pairs,
             "round_lost": self._print_lost_round,
             "unpriced": self._print_unpriced_pair,
             "disagreement": self._print_disagreement,
@@ -228,6 +230,13 @@ class LiveLog:
         pair, reason, detail = (clean(str(fields.get(name, ""))) for name in names)
         if self._is_new("price_withheld", pair, reason):
             self._print(Text(f"{pair} is withheld: {detail}", style=_WARN))
+
+    def _print_idle_pairs(self, fields: Mapping[str, Any]) -> None:
+        states = [f"{state}: {fields[state]}" for state in ("halted", "closed") if state in fields]
+        text = clean("; ".join(states) or "no pair is halted or closed any more")
+        if text != self._idle_text:
+            self._idle_text = text
+            self._print(Text(text))
 
     def _print_lost_round(self, fields: Mapping[str, Any]) -> None:
         round_ = _get_integer(fields, "round")

@@ -18,6 +18,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import Any, Final
@@ -32,6 +33,7 @@ from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.legacy.rows import FIND_TABLE_PREFIX
 from gossip_price.localnet import processes, watchdog
 from gossip_price.localnet.banner import Start
+from gossip_price.localnet.controls import follow_gates, write_gates
 from gossip_price.localnet.data_directory import (
     POSTGRES,
     DataDirectory,
@@ -56,9 +58,11 @@ from gossip_price.localnet.supervisor import (
 )
 from gossip_price.localnet.tcp_ports import choose_ports, is_free
 from gossip_price.localnet.variables import PROXIES, describe_ignored, select_variables
+from gossip_price.markets.gates import Gates
 from gossip_price.markets.presets import make_coinbase_like
 from gossip_price.markets.price_bounds import make_bounds_variables
 from gossip_price.parsing.database_url import DatabaseUrlError
+from gossip_price.spec.gates import find_idle_pairs
 from gossip_price.spec.node_settings import (
     SERVING,
     STORAGE,
@@ -163,6 +167,15 @@ class Launch:
         self._supervisor.kill()
         self._kill_postgres()
 
+    def _follow_gates(
+        self, directory: Path, gates: Gates, stack: contextlib.AsyncExitStack
+    ) -> None:
+        write_gates(directory, gates)
+        if manifest := self._options.overrides.file:
+            warn = partial(self._display.warn, "controls_failed")
+            following = asyncio.create_task(follow_gates(directory, manifest, gates, warn))
+            stack.callback(following.cancel)
+
     async def _run(self, stack: contextlib.AsyncExitStack) -> None:
         settings = select_variables(os.environ, json=self._options.json)
         psql = self._find_psql()
@@ -171,6 +184,7 @@ class Launch:
         network, wanted = self._load_or_create_network(directory)
         if self._options.resource is not None:
             record_manifest(directory.path)
+            self._follow_gates(directory.path, wanted.spec.gates, stack)
         layout = self._choose_layout(len(network.nodes))
         pairs = network.file.epochs[-1].listed_pairs
         existing = read_kind(directory.path)
@@ -187,6 +201,7 @@ class Launch:
             os.environ,
             existing,
             bounds=wanted.spec.price_bounds,
+            idle=find_idle_pairs(wanted.spec, int(time.time())),
         )
         bounds = {**bounds, **prices.bounds}
         for name in PROXIES - prices.variables.keys():

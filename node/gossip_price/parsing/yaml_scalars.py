@@ -16,8 +16,8 @@ from gossip_price.parsing.problems import GIVEN_LENGTH_MAX
 
 #: The boolean fields of a PriceNetwork outside pod templates, where `yes` and `off` are clear.
 BOOLEAN_FIELDS: Final = frozenset(
-    {"band", "dropOutliers", "handoversOnly", "inverted", "invertible", "networkPolicies", "paused",
-     "podMonitor", "publishEvidence", "rules", "simulated", "streams"}
+    {"band", "dropOutliers", "halted", "handoversOnly", "inverted", "invertible", "networkPolicies",
+     "paused", "podMonitor", "publishEvidence", "rules", "simulated", "streams"}
 )  # fmt: skip
 #: The last step of the path of a mapping key, and of a list item.
 KEY: Final = "<key>"

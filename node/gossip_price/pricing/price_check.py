@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Container, Iterable, Mapping
 from decimal import Decimal
+from math import ceil
 from typing import NamedTuple
 
 from msgspec import Struct
@@ -77,6 +78,14 @@ class Wait(Struct, frozen=True):
     def is_same(self, other: Wait) -> bool:
         """Return whether both are states of one wait."""
         return (self.first_round, self.reading) == (other.first_round, other.reading)
+
+    def find_end(self, interval_s: int) -> int | None:
+        """Return the first round that can sign a jump, or None if time alone does not end it."""
+        if self.reason is not Reason.JUMP or self.lasted_s >= self.delay_s:
+            return None
+        # A probe starts no count, so that begins with the next round.
+        counted = self.counted_round or self.first_round + interval_s
+        return counted + ceil((self.delay_s - self.lasted_s) / interval_s) * interval_s
 
     def is_edit(self, reading: str) -> bool:
         """Return whether this is the wait of the edit that has led to `reading`."""
@@ -234,6 +243,16 @@ def accept(state: CheckState, accepted: Mapping[str, Wait]) -> CheckState:
             # A price that is far from the accepted one is then a new jump.
             waits[pair] = replace(seen, reason=Reason.JUMP, is_over=True)
     return replace(state, trusted=trusted, waits=waits)
+
+
+def forget_jumps(state: CheckState, pairs: Container[str]) -> CheckState:
+    """Forget the jumps of these idle pairs, so that a wait starts from zero when they return."""
+    waits = {
+        pair: wait
+        for pair, wait in state.waits.items()
+        if pair not in pairs or wait.reason is not Reason.JUMP
+    }
+    return replace(state, waits=waits)
 
 
 def keep_pairs(state: CheckState, pairs: frozenset[str]) -> CheckState:

@@ -91,6 +91,11 @@ def is_unlisted(result: QuoteResult | None) -> bool:
     return isinstance(result, SourceError) and result.reason is Reason.UNLISTED
 
 
+def is_idle(result: QuoteResult) -> bool:
+    """Return whether a quote does not count because its conversion rate is halted or closed."""
+    return isinstance(result, SourceError) and result.reason in (Reason.HALTED, Reason.CLOSED)
+
+
 def adjust(price: Decimal, scale: Decimal | None, *, is_inverted: bool) -> Decimal:
     """Return a pair's price, given the price of the source's market for it."""
     if is_inverted:

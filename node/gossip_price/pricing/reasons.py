@@ -54,6 +54,8 @@ class Reason(StrEnum):
     TOO_FEW_SOURCES = auto()
     JUMP = auto()
     EDIT = auto()
+    HALTED = auto()
+    CLOSED = auto()
 
     # The node's configuration
     SETTINGS = auto()

@@ -83,7 +83,7 @@ class Situation:
     """One poll's inputs. `now_s` is the later of the wall clock `wall_s` and the block time.
 
     `pairs` are those that the user selected, except retired pairs and those with a frozen feed.
-    `block_s` is the time that a block would have now.
+    `block_s` is the time that a block would have now. `idle` is from `NodeReader.find_idle`.
     """
 
     lineage: Lineage
@@ -95,6 +95,7 @@ class Situation:
     now_s: float
     wall_s: float
     block_s: float
+    idle: Mapping[str, str] = field(default_factory=dict)
 
     def get_epoch_start(self, document: Document) -> int:
         """Return the start that the contract records for an epoch's prices. Version 1 has none."""
@@ -254,7 +255,14 @@ def _check_prices(situation: Situation, active: Document, status: Status) -> Non
         return
     listed = set(active.listed_pairs)
     pairs = [pair for pair in situation.wanted.pairs if pair in listed]
-    _check_node_prices(situation, active, pairs, status)
+    due = [pair for pair in pairs if pair not in situation.idle]
+    _check_node_prices(situation, active, due, status)
+    if halted := [pair for pair in pairs if situation.idle.get(pair) == "halted"]:
+        status.add(
+            "pair_halted",
+            f"the network has halted {list_names(halted)}, so the contract keeps its last price;"
+            " tell the feed's consumers",
+        )
     _check_contract_dates(situation, active, pairs, status)
 
 

@@ -40,7 +40,7 @@ _PAIR_AGE_MAX: Final = Family(
     "gauge",
     "gossip_price_push_pair_age_max_seconds",
     "Age above which the pair's price in the contract is considered stale: twice the sum of the"
-    " pair's heartbeat and the round interval.",
+    " pair's heartbeat and the round interval, or +Inf while the pair is halted or closed.",
     ("pair",),
 )
 _EMPTY: Final = Family(
@@ -101,7 +101,11 @@ class PushMetrics(Collector):
         unknown = {(pair,): math.nan for pair in pairs}
         yield _AGE.show_all(unknown | ages)
         yield _AGE_MAX.show(pusher.compute_age_max())
-        yield _PAIR_AGE_MAX.show_all({(pair,): pusher.compute_age_max(pair) for pair in pairs})
+        limits: dict[tuple[str, ...], float] = {
+            (pair,): math.inf if pair in pusher.idle_pairs else pusher.compute_age_max(pair)
+            for pair in pairs
+        }
+        yield _PAIR_AGE_MAX.show_all(limits)
         yield _BALANCE.show(math.nan if balance is None else balance / ETHER)
         yield _LEFT.show(math.nan if balance is None else pusher.count_updates(balance))
         yield _EMPTY.show(len(answers) - len(ages) if answers else math.nan)

@@ -43,6 +43,7 @@ WARNINGS: Final = {
     "chain_ahead": "chain_ahead",
     "low_balance": "low_balance",
     "pair_removed": "pair_removed",
+    "pair_halted": "pair_halted",
     "retired_pair_active": "retired_pair_active",
     "epochs_missing": "epochs_missing",
     "unused_threshold": "unused_threshold",

@@ -9,7 +9,7 @@ from typing import Final
 
 import msgspec
 
-from gossip_price.formats.responses.network import NetworkFault
+from gossip_price.formats.responses.network import NetworkFault, Verdict
 from gossip_price.readmodel.overview import ROUNDS_EXAMINED, Network, Overview, Rounds
 from gossip_price.readmodel.status import StatusBoard
 from gossip_price.readmodel.verdict import find_faults
@@ -36,13 +36,18 @@ class OwnVerdict:
         self._status = status
         self._describe_rounds = describe_rounds
         self._mono_s = mono_s
-        self._faults: list[NetworkFault] = []
+        self._verdict = Verdict([])
         self._fresh_until_s = -math.inf
 
     def list_faults(self) -> list[NetworkFault]:
         """Return the faults, with the texts that may be published."""
+        return self.find().faults
+
+    def find(self) -> Verdict:
+        """Return those faults, and the states of the pairs from which they follow."""
         if self._mono_s() >= self._fresh_until_s:
-            self._faults = [
+            overview = self._make_overview()
+            faults = [
                 NetworkFault(
                     kind=one.kind,
                     member=one.member,
@@ -50,10 +55,11 @@ class OwnVerdict:
                     pairs=list(one.pairs),
                     missing=list(one.missing),
                 )
-                for one in find_faults(self._make_overview())
+                for one in find_faults(overview)
             ]
+            self._verdict = Verdict(faults, overview.status.idle, overview.status.withheld)
             self._fresh_until_s = self._mono_s() + VERDICT_CACHE_S
-        return self._faults
+        return self._verdict
 
     def _make_overview(self) -> Overview:
         network = msgspec.json.decode(self._read_network(), type=Network)

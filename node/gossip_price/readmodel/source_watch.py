@@ -34,8 +34,10 @@ class SourceWatch:
         """Update the outliers with a round's quotes."""
         aggregated: dict[str, Aggregate] = {}
         for outcome in outcomes:
-            aggregated.update(outcome.aggregated)
             for pair, found in outcome.aggregated.items():
+                if pair in outcome.unneeded:
+                    continue
+                aggregated[pair] = found
                 for name in list_outliers(found, outcome.plan.bounds.get(pair, UNBOUNDED)):
                     first, _ = self._outliers.get((name, pair), (round_, round_))
                     self._outliers[name, pair] = min(first, round_), round_

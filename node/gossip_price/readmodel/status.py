@@ -21,6 +21,7 @@ from gossip_price.network.status_response import (
     OUTLIER_AFTER_S,
     PEER_IDS_MAX,
     PROBLEM_CHARS_MAX,
+    WITHHELD_DETAILS_MAX,
     Disagreement,
     EpochName,
     Role,
@@ -29,6 +30,7 @@ from gossip_price.network.status_response import (
     StatusDegraded,
     StatusEvidence,
     StatusGap,
+    StatusIdle,
     StatusNetworkFile,
     StatusOutlier,
     StatusPeers,
@@ -37,13 +39,14 @@ from gossip_price.network.status_response import (
     StatusWithheld,
 )
 from gossip_price.network.transports import TransportName
-from gossip_price.pricing.price_check import Wait
+from gossip_price.pricing.price_check import Wait, describe_wait
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.merkle import compute_leaf
 from gossip_price.proofs.proof import format_price
 from gossip_price.proofs.types import SourcePrice, compute_price_id
 from gossip_price.readmodel.archive import FoundPrice, SettledReport
 from gossip_price.readmodel.newest_prices import NewestPrices
+from gossip_price.readmodel.price_age import compute_overdue_age_s
 
 #: How long to report that another process started with this node's key. The duplicate stays silent
 #: after it starts, so this node cannot tell whether it is still running.
@@ -82,7 +85,7 @@ class StatusBoard:
     failed for all pairs, `get_rejected` a rejected quote of each source, `find_degraded` the
     members' problems, `find_own_problems` those that only this node can see, and `get_disagreement`
     the pairs on which members disagree. `list_waits` and `list_unchecked` are those of
-    `PriceGuard`. `wall_s` is the clock.
+    `PriceGuard`, and `describe_idle` is `GateWatch.describe`. `wall_s` is the clock.
     """
 
     def __init__(
@@ -108,6 +111,7 @@ class StatusBoard:
         get_location: Callable[[], str | None] = lambda: None,
         list_waits: Callable[[], Mapping[str, Wait]] = dict,
         list_unchecked: Callable[[], list[str]] = list,
+        describe_idle: Callable[[], Mapping[str, StatusIdle]] = dict,
     ) -> None:
         self._me = me
         self._get_chain = get_chain
@@ -127,6 +131,7 @@ class StatusBoard:
         self._find_own_problems = find_own_problems
         self._get_location = get_location
         self._list_waits = list_waits
+        self._describe_idle = describe_idle
         self._list_unchecked = list_unchecked
         self._duplicate_seen_s: int | None = None
         self._prices: NewestPrices[_Settled] = NewestPrices(wall_s)
@@ -223,6 +228,30 @@ class StatusBoard:
         """Return the round of the latest settled price, for each of the pairs that has one."""
         return {pair: found[1].round for pair in pairs if (found := self._prices.get(pair))}
 
+    def list_idle(self) -> dict[str, StatusIdle]:
+        """Return the pairs for which no price is due. One that is signed again has returned."""
+        idle = dict(self._describe_idle())
+        now_s = self._wall_s()
+        document = self._get_chain().get_current(now_s)
+        current_s = now_s - compute_overdue_age_s(document.interval, document.settle)
+        for pair, round_ in self.find_price_rounds(idle).items():
+            if idle[pair].state == "returning":
+                if round_ > idle[pair].since - document.interval and round_ >= current_s:
+                    del idle[pair]
+            elif round_ > idle[pair].since and round_ == self._prices.round and round_ >= current_s:
+                idle[pair] = msgspec.structs.replace(idle[pair], is_signed=True)
+        return idle
+
+    def list_withheld(self) -> dict[str, StatusWithheld]:
+        """Return the prices that this node withholds."""
+        interval_s = self._get_chain().get_current(self._wall_s()).interval
+        withheld = {}
+        for index, (pair, wait) in enumerate(sorted(self._list_waits().items())):
+            withheld[pair] = described = make_withheld(wait)
+            described.until = wait.find_end(interval_s)
+            described.detail = describe_wait(pair, wait) if index < WITHHELD_DETAILS_MAX else None
+        return withheld
+
     def list_own_problems(self) -> list[tuple[str, str]]:
         """Return the problems that only this node can see, each with its details."""
         return [*self._find_own_problems(), *self._find_duplicate()]
@@ -233,6 +262,7 @@ class StatusBoard:
         peers = sorted(self._get_peers())
         proven = self._proven_epoch
         completeness = self._describe_completeness()
+        idle = self.list_idle()
         return Status(
             role=self._find_role(newest),
             address=self._me.address,
@@ -251,7 +281,7 @@ class StatusBoard:
             },
             prices=[],
             settled_round=self._prices.round,
-            sources=self._describe_sources(newest),
+            sources=self._describe_sources(newest, idle),
             database=StatusDatabase(
                 reachable=self._store_up,
                 problem=self._store_problem,
@@ -268,11 +298,12 @@ class StatusBoard:
                 StatusGap(start=gap.start, end=gap.end, fetching=gap.is_fetching)
                 for gap in completeness.list_all()
             ],
-            withheld={pair: describe_withheld(wait) for pair, wait in self._list_waits().items()},
+            idle=idle,
+            withheld=self.list_withheld(),
             unchecked_edits=self._list_unchecked(),
         )
 
-    def _describe_sources(self, newest: Document) -> StatusSources:
+    def _describe_sources(self, newest: Document, idle: Mapping[str, StatusIdle]) -> StatusSources:
         """Count the priced pairs and each pair's sources, and explain one unpriced pair."""
 
         def rank(one: SourcePrice) -> tuple[bool, int]:
@@ -282,10 +313,11 @@ class StatusBoard:
 
         seen = self._get_seen()
         lacking = [one for one in seen if not one.price]
-        shown = max(lacking, key=rank, default=None)
+        failing = [one for one in lacking if one.pair not in idle]
+        shown = max(failing, key=rank, default=None)
         problem = None
         if shown is not None:
-            others = len(lacking) - 1
+            others = len(failing) - 1
             more = f" (and {others} more {'pair' if others == 1 else 'pairs'})" if others else ""
             message = f"{shown.pair}: {shown.detail or shown.reason}"
             problem = _shorten(message, PROBLEM_CHARS_MAX - len(more)) + more
@@ -331,7 +363,7 @@ class StatusBoard:
         return "member" if is_member else "listener"
 
 
-def describe_withheld(wait: Wait) -> StatusWithheld:
+def make_withheld(wait: Wait) -> StatusWithheld:
     """Return the status of a running wait."""
     is_edit = wait.reason is Reason.EDIT
     return StatusWithheld(

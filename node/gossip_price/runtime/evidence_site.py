@@ -16,7 +16,7 @@ from gossip_price.readmodel.source_watch import SourceWatch
 class EvidenceSite:
     """The engine's callbacks.
 
-    `get_outcomes` returns the sources' latest observation, and `get_withheld` its withheld prices.
+    `get_outcomes` returns the sources' latest observation, and `get_withheld` its dropped prices.
     """
 
     def __init__(

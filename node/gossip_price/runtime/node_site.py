@@ -26,6 +26,7 @@ from gossip_price.api import (
 )
 from gossip_price.core.events import RestoredState
 from gossip_price.core.machine import Machine
+from gossip_price.formats.pair_states import describe_idle
 from gossip_price.parsing.api_limits import STREAMS_DEFAULT
 from gossip_price.parsing.pyth_feeds import PythFeed
 from gossip_price.ports import Observer
@@ -110,7 +111,8 @@ class NodeSite:
 
         def list_alerts() -> list[str]:
             withheld = get_withheld().values()
-            return find_alerts(withheld, jumps, get_failing_since(), read_wall_ms() / 1000)
+            alerts = find_alerts(withheld, jumps, get_failing_since(), read_wall_ms() / 1000)
+            return [*describe_idle(self._status.list_idle(), "halted"), *alerts]
 
         def get_seen() -> Collection[SourcePrice]:
             sources = () if get_sources is None else get_sources()
@@ -151,7 +153,9 @@ class NodeSite:
             describe_file=network.describe_file,
             describe_completeness=network.describe_completeness,
         )
-        self.list_faults = OwnVerdict(network.read, status, live.describe_rounds).list_faults
+        verdict = OwnVerdict(network.read, status, live.describe_rounds)
+        self.list_faults = verdict.list_faults
+        self.list_idle = status.list_idle
         views = (self._proven.replay, status.replay, summaries.replay, self.last_proven.replay)
         self._replay = Replay(recent, views, get_chain)
         select_stored = self._history.select_stored if has_database else None
@@ -193,7 +197,7 @@ class NodeSite:
                 network.describe_file,
                 get_names=context.get_names,
             ),
-            *make_network_routes(network, self.list_faults),
+            *make_network_routes(network, verdict.find),
             *make_monitor_routes(self.list_faults, list_alerts),
             *make_docs_routes(context.get_first_pair, read_wall_ms),
             *make_page_routes(),

@@ -9,9 +9,11 @@ from typing import Final
 from msgspec.structs import replace
 
 from gossip_price.adapters.wait_files import WaitFileError, WaitFiles
+from gossip_price.markets.gates import Idle, spread
 from gossip_price.markets.plan import Plan
 from gossip_price.network.bands import find_bands
 from gossip_price.network.document import Document
+from gossip_price.network.status_response import WITHHOLDS
 from gossip_price.pricing import price_check
 from gossip_price.pricing.price_check import (
     CheckState,
@@ -33,11 +35,11 @@ _SAVE_INTERVAL_S: Final = 3_600
 
 
 class PriceGuard:
-    """A `ports.PriceSource` that gives the prices of `switch`, except for the withheld ones.
+    """A `ports.PriceSource` that gives the prices of `switch`, unless idle or withheld.
 
     The sources' own views still have those prices, because the operator compares them.
     `get_proven` returns the last proven prices that the journal knows, `find_round` the round of
-    such a price, and `get_current` the active epoch.
+    such a price, `find_gated` the result of `Gates.find_idle`, and `get_current` the active epoch.
     """
 
     def __init__(
@@ -50,9 +52,13 @@ class PriceGuard:
         find_round: Callable[[str], int | None],
         get_current: Callable[[], Document],
         wall_s: Callable[[], int],
+        find_gated: Callable[[int], Mapping[str, Idle]] = lambda _round: {},
     ) -> None:
         #: The failure that replaced each withheld price in the latest query.
         self.withheld: Mapping[str, SourcePrice] = {}
+        #: The same, and the idle pairs of that query.
+        self.dropped: Mapping[str, SourcePrice] = {}
+        self._find_gated = find_gated
         self._switch = switch
         self._files = files
         self._get_policy = get_policy
@@ -76,35 +82,45 @@ class PriceGuard:
         # is not a member yet.
         plan = switch.current.plan
         no_prices = [SourcePrice(pair, 0) for pair in plan.pairs]
-        self._review(self._make_query(is_probe=True), no_prices, [plan])
+        query = self._make_query(is_probe=True)
+        self._review(query, no_prices, [plan], find_gated(query.round))
 
     async def observe(
         self, pairs: Sequence[str], deadline_s: float, last_s: float, max_deviation_bp: int
     ) -> tuple[SourcePrice, ...]:
         """Return each pair's price, or 0 with a failure reason. A band follows its pair."""
         query = self._make_query(is_probe=False)
-        prices = await self._switch.observe(pairs, deadline_s, last_s, max_deviation_bp)
-        self._review(query, prices, [outcome.plan for outcome in self._switch.outcomes])
-        if not self.withheld:
+        gated = self._find_gated(query.round)
+        prices = await self._switch.observe(pairs, deadline_s, last_s, max_deviation_bp, gated)
+        gated = {**gated, **self._find_gated(query.round)}  # a halt may have arrived meanwhile
+        self._review(query, prices, [outcome.plan for outcome in self._switch.outcomes], gated)
+        if not self.dropped:
             return prices
-        failures = dict(self.withheld)
+        failures = dict(self.dropped)
         for pair, edges in find_bands(pairs).items():
-            if failure := self.withheld.get(pair):
+            if failure := self.dropped.get(pair):
                 failures |= {edge: SourcePrice(edge, 0, reason=failure.reason) for edge in edges}
         return tuple(failures.get(one.pair, one) for one in prices)
 
     async def probe(self, pairs: Sequence[str], deadline_s: float) -> None:
         """Query the sources outside a round, so that failures and waits show before the first."""
         source = self._switch.current
-        prices = await source.probe(self._switch.list_allowed(pairs), deadline_s)
+        query = self._make_query(is_probe=True)
+        gated = self._find_gated(query.round)
+        prices = await source.probe(self._switch.list_allowed(pairs), deadline_s, gated=gated)
         assert source.outcome is not None  # noqa: S101  # the probe has set it
-        self._review(self._make_query(is_probe=True), prices, [source.outcome.plan])
+        self._review(query, prices, [source.outcome.plan], gated)
 
     def poll(self) -> None:
-        """Take confirmations between rounds, which can be long. Call this periodically."""
-        if self._edited:
+        """Take confirmations and halts between rounds, which can be long. Call it periodically."""
+        if self._state.waits:
+            round_ = self._get_current().get_round(self._wall_s())
+            idle = self._spread(self._find_gated(round_))
+            self._state = price_check.forget_jumps(self._state, idle)
+            self.withheld = {pair: one for pair, one in self.withheld.items() if pair not in idle}
+        if self._edited or self._state.waits:
             self._take_confirmations()
-            self._save()
+        self._save()
 
     def list_waits(self) -> dict[str, Wait]:
         """Return the running waits by pair, including those whose sources give no price now."""
@@ -132,7 +148,7 @@ class PriceGuard:
         if self.withheld:
             first, *others = self.withheld.values()
             more = f" and {len(others)} more" if others else ""
-            yield "withholds a price", f"({first.pair}{more}): {first.detail}"
+            yield WITHHOLDS, f"({first.pair}{more}): {first.detail}"
 
     def _load(self) -> CheckState:
         try:
@@ -156,13 +172,22 @@ class PriceGuard:
         kept = self._state.last.get(pair)
         return self._find_round(pair) or (kept.round if kept else 0)
 
-    def _review(self, query: Query, prices: Sequence[SourcePrice], plans: Sequence[Plan]) -> None:
+    def _review(
+        self,
+        query: Query,
+        prices: Sequence[SourcePrice],
+        plans: Sequence[Plan],
+        gated: Mapping[str, Idle],
+    ) -> None:
         self._follow_plans(plans)
+        idle = self._spread(gated)
+        if idle:
+            self._state = price_check.forget_jumps(self._state, idle)
         self._take_confirmations()
         self._state, withheld = price_check.review(
             self._state,
             query,
-            prices={one.pair: one.price for one in prices},
+            prices={one.pair: one.price for one in prices} | dict.fromkeys(idle, 0),
             proven=self._proven,
             rules=self._rules,
             max_edit_bp=self._get_policy().limit_bp,
@@ -178,6 +203,18 @@ class PriceGuard:
                 fields = {"pair": pair, "reason": failure.reason, "detail": failure.detail}
                 log.warning("price_withheld", extra=fields)
         self.withheld = withheld
+        self.dropped = withheld | {
+            pair: SourcePrice(pair, 0, reason=state, detail=f"{cause} is {state}")
+            for pair, (state, cause) in idle.items()
+        }
+
+    def _spread(self, gated: Mapping[str, Idle]) -> dict[str, Idle]:
+        """Return the idle ones among the published pairs."""
+        idle: dict[str, Idle] = {}
+        for plan in self._plans if gated else ():
+            found = spread(gated, plan)
+            idle |= {pair: found[pair] for pair in plan.pairs if pair in found}
+        return idle
 
     def _follow_plans(self, plans: Sequence[Plan]) -> None:
         if plans != self._plans:

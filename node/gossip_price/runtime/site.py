@@ -29,7 +29,12 @@ from gossip_price.core.machine import Machine
 from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import parse_address
-from gossip_price.network.status_response import Disagreement, StatusDegraded, StatusNetworkFile
+from gossip_price.network.status_response import (
+    Disagreement,
+    StatusDegraded,
+    StatusIdle,
+    StatusNetworkFile,
+)
 from gossip_price.pricing.price_check import Wait
 from gossip_price.proofs.types import SourcePrice
 from gossip_price.readmodel.archive import FoundPrice
@@ -54,6 +59,7 @@ class NodeContext:
     get_names: Callable[[], Mapping[str, str]] = dict
     list_waits: Callable[[], Mapping[str, Wait]] = dict
     list_unchecked: Callable[[], list[str]] = list
+    describe_idle: Callable[[], Mapping[str, StatusIdle]] = dict
     started_mono_ms: int = field(default_factory=lambda: _CLOCK.now().mono_ms)
 
     def get_first_pair(self) -> str:
@@ -67,10 +73,11 @@ class BootstrapSite:
     def __init__(self, context: NodeContext) -> None:
         status = make_status(context)
         network = NetworkPage(lambda: gather(context, None, is_simulated=None))
-        self.list_faults = OwnVerdict(network.read, status).list_faults
+        verdict = OwnVerdict(network.read, status)
+        self.list_faults = verdict.list_faults
         self.routes: tuple[BaseRoute, ...] = (
             *make_status_routes(status.describe),
-            *make_network_routes(network, self.list_faults),
+            *make_network_routes(network, verdict.find),
             *make_monitor_routes(self.list_faults),
             *make_absent_routes(),
             *make_evidence_routes(None, context.get_chain, read_wall_ms),
@@ -115,6 +122,7 @@ def make_status(
         get_location=context.get_database_location,
         list_waits=context.list_waits,
         list_unchecked=context.list_unchecked,
+        describe_idle=context.describe_idle,
     )
 
 

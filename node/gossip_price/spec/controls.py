@@ -1,4 +1,4 @@
-"""The file beside the network file, with which the operator steers nodes without restarting them.
+"""The file beside the network file, with which the operator or `up` steers running nodes.
 
 An older node never opens it, and a newer one ignores the fields that it does not know.
 """
@@ -12,6 +12,7 @@ from typing import Final
 
 import msgspec
 
+from gossip_price.markets.gates import Gates
 from gossip_price.spec.node_settings import SETTINGS
 
 CONTROLS_FILE: Final = "controls.json"
@@ -37,6 +38,9 @@ class Controls(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
 
     max_rollout_change: int | None = None
     confirmed: Confirmation | None = None
+    gates: Gates | None = None
+    #: `Gates.list_needs`, for read replicas.
+    needs: dict[str, tuple[str, ...]] = {}
 
     def format(self) -> str:
         """Return the file's text, which is the same for equal controls."""

@@ -24,6 +24,8 @@ from pydantic import (
 from pydantic.alias_generators import to_camel
 from pydantic_core import core_schema
 
+from gossip_price.markets.gates import Gates
+from gossip_price.markets.hours import HoursSpec
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_bounds import BOUNDED_PAIRS_MAX, BoundsSpec, LimitsSpec
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
@@ -87,7 +89,22 @@ class Mode(Enum):
     EVERY_NODE = "EveryNode"
 
 
-class PairSpec(BoundsSpec):
+class GateSpec(Part):
+    """The settings that stop a pair, a component or a conversion rate, without a restart."""
+
+    halted: StrictBool | None = Field(
+        default=None,
+        description="Whether members drop its price, and those that need it. A change applies"
+        " without a restart or a rollout.",
+    )
+    hours: HoursSpec | None = Field(
+        default=None,
+        description="When its market is open. In other rounds, members drop its price, and none is"
+        " overdue. A change applies without a restart or a rollout.",
+    )
+
+
+class PairSpec(GateSpec, BoundsSpec):
     """A pair name such as ETH-USD, or a mapping with the name and its limits."""
 
     name: Pair = Field(description="The pair, as BASE-QUOTE in upper case.")
@@ -109,7 +126,7 @@ class PairSpec(BoundsSpec):
         return self
 
 
-class ComponentSpec(LimitsSpec):
+class ComponentSpec(GateSpec, LimitsSpec):
     """A pair name such as USDT-USD, or a mapping with the name and its limits."""
 
     name: Pair = Field(description="The component or conversion rate, as BASE-QUOTE in upper case.")
@@ -515,7 +532,7 @@ class NetworkSpec(Part):
     paused: StrictBool = Field(
         default=False,
         description="Suspends reconciliation: the operator changes none of the network's"
-        " resources.",
+        " resources, except to pass on `halted` and `hours`.",
     )
 
     @property
@@ -527,6 +544,18 @@ class NetworkSpec(Part):
     def names_pairs(self) -> bool:
         """Whether `listed_pairs` applies. With `documentRef`, an omitted `pairs` has no default."""
         return self.document_ref is None or self.has_written_pairs
+
+    @property
+    def gates(self) -> Gates:
+        """The pairs, components and conversion rates that are halted or have hours."""
+        halted = []
+        hours = {}
+        for entry in (*self.pair_entries, *self.price.components):
+            if not isinstance(entry, str) and entry.halted:
+                halted.append(entry.name)
+            if not isinstance(entry, str) and entry.hours:
+                hours[entry.name] = entry.hours.hours
+        return Gates.of(halted, hours)
 
     @property
     def has_written_pairs(self) -> bool:

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
+import msgspec
+
 from gossip_price.markets.coverage import (
     assign_pairs,
     find_coverage_problem,
@@ -26,6 +28,10 @@ from gossip_price.network.pairs import format_pairs
 from gossip_price.parsing.problems import Problem
 from gossip_price.spec.parts import NetworkSpec, get_name
 
+#: The gates must fit into a ConfigMap beside the largest network file. That is 3,000 pairs or so.
+_GATES_BYTES_MAX: Final = 40 * 1024
+#: A price is overdue at most three rounds after an opening.
+_OPEN_ROUNDS_MIN: Final = 4
 COMPONENTS: Final = "spec.price.components"
 
 
@@ -74,7 +80,7 @@ def check_prices(spec: NetworkSpec) -> list[Problem]:
 
     The nodes check the pairs that only a supplied network file names.
     """
-    problems = _check_bounds(spec)
+    problems = [*_check_bounds(spec), *_check_gates(spec)]
     price = spec.price
     try:
         derived = resolve_derived(price.derived, price.sources)
@@ -90,6 +96,22 @@ def check_prices(spec: NetworkSpec) -> list[Problem]:
         problems += _find_short_lists(plan)
         problems += make_source_problems(islice(_find_reserved_shortages(plan), 1))
     return problems
+
+
+def _check_gates(spec: NetworkSpec) -> Iterator[Problem]:
+    gates = spec.gates
+    if (size := len(msgspec.json.encode(gates))) > _GATES_BYTES_MAX:
+        allowed = f"halted and hours in at most {_GATES_BYTES_MAX // 1024} KiB; share hours"
+        yield Problem("spec.pairs", f"{size // 1024} KiB of them", allowed)
+    # With documentRef, the interval is in the network file.
+    for schedule in gates.schedules if spec.document_ref is None else ():
+        if schedule.hours.measure_longest_s() < _OPEN_ROUNDS_MIN * spec.price.interval:
+            pair = min(schedule.pairs)
+            message = (
+                f"no weekly period in the hours of {pair} lasts {_OPEN_ROUNDS_MIN} rounds, so a"
+                " missing price would never be overdue; shorten price.interval, or widen the hours"
+            )
+            yield _locate(message, is_published=pair in spec.listed_pairs)
 
 
 def _check_bounds(spec: NetworkSpec) -> list[Problem]:

@@ -58,6 +58,8 @@ def make_loss_stop(results: Results, lost: Mapping[int, set[str]]) -> Wait:
     health = results.observed.health[first]
     if health.source_problem and health.source_problem_pair in lost[first]:
         error = make_printable(health.source_problem)
+    elif lost[first] <= results.idle:
+        error = "halted or closed, so the edit cannot be tried"
     else:
         error = "run gossip-price sources in its pod for the cause"
     pairs = format_pairs(sorted(lost[first]))

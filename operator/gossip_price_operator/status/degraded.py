@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from gossip_price.markets.gates import Gates
 from gossip_price.network.document import Document
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.keys import shorten as shorten_address
+from gossip_price.network.pairs import format_pairs
 from gossip_price.spec.parse import describe_unlisted
 from gossip_price_operator.model.conditions import (
     Condition,
     Truth,
+    format_nodes,
     make_condition_factory,
     make_printable,
     shorten,
@@ -37,6 +40,7 @@ def check_degraded(
     if not responses:
         return _condition(Truth.UNKNOWN, "NodesNotAsked", "no node responded to the status request")
     described = {
+        "HaltUnconfirmed": _describe_halts(view, document, responses),
         "MembersDegraded": _describe_members(view, document, responses, now),
         SOURCE_FAILING: _describe_sources(view, document, responses),
         PAIRS_UNLISTED: _describe_pairs(view, now),
@@ -51,6 +55,32 @@ def read_failing_sources(message: str) -> set[str]:
     """Return the sources that a message of Degraded names as failing at every member."""
     names = message.partition(_FAILING_PREFIX)[2].partition(" (")[0]
     return set(names.split(", ")) if names else set()
+
+
+def _describe_halts(
+    view: View, document: Document | None, responses: Mapping[int, NodeHealth]
+) -> str | None:
+    """Describe the responding members that do not confirm the spec's `halted` and `hours`."""
+    if document is None or view.spec is None or (gates := view.spec.gates) == Gates():
+        return None
+    members = sorted(responses.keys() & list_members(view, document))
+    if old := [number for number in members if responses[number].idle is None]:
+        return (
+            f"{format_nodes(old)}: the image is too old for `halted` and `hours`, so their prices"
+            " may still be signed; upgrade it"
+        )
+    halted = gates.halted.intersection(document.listed_pairs)
+    late = []
+    for number in members:
+        idle = responses[number].idle or {}
+        if any(pair not in idle or idle[pair].state != "halted" for pair in halted):
+            late.append(number)
+    if not late:
+        return None
+    return (
+        f"{format_nodes(late)}: the halt of {format_pairs(sorted(halted))} has not arrived yet,"
+        " which can take 90 s; deleting a pod delivers it at once"
+    )
 
 
 def _describe_sources(

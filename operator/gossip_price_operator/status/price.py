@@ -15,11 +15,13 @@ from gossip_price_operator.model.conditions import (
     format_time,
     join_node_problems,
     make_condition_factory,
+    make_printable,
     shorten,
 )
 from gossip_price_operator.model.values import (
     NodeHealth,
     Observed,
+    find_idle_pairs,
     find_newest_prices,
 )
 from gossip_price_operator.status.node import find_lost_quorum, list_members
@@ -58,7 +60,8 @@ def check_prices(
         return _condition(Truth.FALSE, QUORUM_LOST, lost[0].text, cause=lost[0].cause).with_remedy(
             lost[1]
         )
-    late = _find_late(view, document, responses, now - age_max)
+    idle = find_idle_pairs(responses.values())
+    late = [one for one in _find_late(view, document, responses, now - age_max) if one not in idle]
     failing = _find_failing_sources(view, document, responses)
     if not late:
         return _check_current(responses, failing)
@@ -107,7 +110,15 @@ def _check_current(
         problem = join_node_problems(failing)
         detail = f"prices are still current; {problem.text}"
         return _condition(Truth.TRUE, "SourcesFailing", detail, cause=problem.cause)
-    return _condition(Truth.TRUE, "Flowing", f"every price is at most {LATE_INTERVALS} rounds old")
+    age = f"at most {LATE_INTERVALS} rounds old"
+    idle = find_idle_pairs(responses.values())
+    by_state = {
+        state: sorted(pair for pair in idle if idle[pair].state == state)
+        for state in ("halted", "closed")
+    }
+    notes = [f"; {state}: {format_pairs(pairs)}" for state, pairs in by_state.items() if pairs]
+    subject = "every price that is due" if notes else "every price"
+    return _condition(Truth.TRUE, "Flowing", f"{subject} is {age}{make_printable(''.join(notes))}")
 
 
 def _check_sources(failing: Mapping[int, Problem]) -> Condition | None:

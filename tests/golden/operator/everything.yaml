@@ -4179,12 +4179,14 @@ spec:
     - alert: GossipPriceNodesAbsent
       expr: max by (namespace, app_kubernetes_io_instance) (absent(gossip_price_members{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
         or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        and on (namespace, app_kubernetes_io_instance) time() - max by (namespace, app_kubernetes_io_instance)
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) and on (namespace, app_kubernetes_io_instance) time() - max by (namespace, app_kubernetes_io_instance)
         (gossip_price_rounds_expected_since_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         < (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
@@ -4228,10 +4230,14 @@ spec:
         > max by (namespace, app_kubernetes_io_instance) (max_over_time(gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[10m]))
         + clamp_min(max by (namespace, app_kubernetes_io_instance) (max_over_time(gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[10m])),
         120) + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
-        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNoPriceStored",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
-        (gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNoPriceStored",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) (max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0 unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNoPriceStored",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
       for: 1m
       labels:
@@ -4242,7 +4248,7 @@ spec:
         description: '{{ if eq $value $value }}The newest stored round is {{ $value | humanizeDuration
           }} old. If rounds are still being proven, check the database. Otherwise, check the quorum and
           the price sources.{{ else }}No round has been stored for two intervals plus the maximum settle
-          time. The second interval counts as at least two minutes.{{ end }}'
+          time, although a pair is due. The second interval counts as at least two minutes.{{ end }}'
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceNoPriceStored.md
     - alert: GossipPriceBacklogOld
       expr: max by (namespace, app_kubernetes_io_instance) (gossip_price_unstored_oldest_age_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
@@ -4264,12 +4270,14 @@ spec:
         == 0 unless (max by (namespace, app_kubernetes_io_instance) (max_over_time(gossip_price_store_up{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[3m]))
         == 1 and max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         >= 300) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDatabaseDown",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        and on (namespace, app_kubernetes_io_instance) min_over_time((max by (namespace, app_kubernetes_io_instance)
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) and on (namespace, app_kubernetes_io_instance) min_over_time((max by (namespace, app_kubernetes_io_instance)
         (gossip_price_store_up{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))[10m:1m])
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDatabaseDown",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
@@ -4290,12 +4298,14 @@ spec:
         and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
         (gossip_price_store_up{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDatabaseFilling",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDatabaseFilling",alertstate="firing"})
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceDatabaseFilling",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
       for: 30m
       labels:
@@ -4409,18 +4419,22 @@ spec:
         unless gossip_price_member_connected{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
         < max_over_time(gossip_price_member_connected{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[15m])))
         - max by (namespace, app_kubernetes_io_instance) (gossip_price_minimum_signers{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
-        < 0 and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        < 0 and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceQuorumLost",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceQuorumLost",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        and on (namespace, app_kubernetes_io_instance) min_over_time((max by (namespace, app_kubernetes_io_instance)
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) and on (namespace, app_kubernetes_io_instance) min_over_time((max by (namespace, app_kubernetes_io_instance)
         (sum by (namespace, app_kubernetes_io_instance, instance) (gossip_price_member_can_sign{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
         unless gossip_price_member_connected{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}
         < max_over_time(gossip_price_member_connected{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[15m])))
@@ -4654,12 +4668,14 @@ spec:
         >= 2 and on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
         (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > 60) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePairUnpriced",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePairUnpriced",alertstate="firing"})
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePairUnpriced",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
       for: 0m
       labels:
@@ -4672,6 +4688,34 @@ spec:
         description: Too few members observe these pairs, or their observations differ too much. The unpriced
           log events name the pairs.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePairUnpriced.md
+    - alert: GossipPriceWithheld
+      expr: max by (namespace, app_kubernetes_io_instance) (gossip_price_withheld_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        > 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceWithheld",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
+      for: 0m
+      labels:
+        severity: warning
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: '{{ if eq $value $value }}Members withhold the prices of {{ $value }} pairs.{{ else }}A
+          member withholds a price after a jump or an edit.{{ end }}'
+        description: Run gossip-price status now. A jump is signed after jumpDelay, unless you halt its
+          pair.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceWithheld.md
+    - alert: GossipPriceHalted
+      expr: max by (namespace, app_kubernetes_io_instance) (gossip_price_idle_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node",state="halted"})
+        > 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceHalted",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceNodesAbsent"}
+      for: 0m
+      labels:
+        severity: warning
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: '{{ if eq $value $value }}{{ $value }} pairs are halted.{{ else }}A pair, a component
+          or a conversion rate is halted.{{ end }}'
+        description: Consumers get no new price. Run gossip-price status for the pairs and how to resume
+          them.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPriceHalted.md
     - alert: GossipPriceJump
       expr: max by (namespace, app_kubernetes_io_instance, pair) (increase(gossip_price_jumps_total{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}[1h]))
         > 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceJump",alertstate="firing"})
@@ -4698,12 +4742,14 @@ spec:
         and on (namespace, app_kubernetes_io_instance, member) max by (namespace, app_kubernetes_io_instance,
         member) (gossip_price_member_present{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         == 0 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
-        and on (namespace, app_kubernetes_io_instance) min by (namespace, app_kubernetes_io_instance)
+        and on (namespace, app_kubernetes_io_instance) (min by (namespace, app_kubernetes_io_instance)
         (timestamp(gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         - gossip_price_stored_round_timestamp_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         > (max by (namespace, app_kubernetes_io_instance) (gossip_price_interval_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         + max by (namespace, app_kubernetes_io_instance) (gossip_price_settle_cap_seconds{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"}))
-        or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
+        unless on (namespace, app_kubernetes_io_instance) max by (namespace, app_kubernetes_io_instance)
+        (gossip_price_due_pairs{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
+        == 0) or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})
         and on (namespace, app_kubernetes_io_instance, member) quantile by (namespace, app_kubernetes_io_instance,
         member) (0.5, abs(gossip_price_member_deviation_ratio{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="node"})
         >= 0) > 0.01 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceMemberOff",alertstate="firing"})

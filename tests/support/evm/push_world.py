@@ -51,6 +51,8 @@ class PushWorld:
         self.prices: dict[str, dict[str, Any]] = {}
         self.tamper: Callable[[str], str] = lambda text: text
         self.are_nodes_up = True
+        #: The state of each idle pair, by the node's host.
+        self.idle: dict[str, dict[str, str]] = {}
         self.node_requests: list[str] = []
         self._pushers: list[Pusher] = []
 
@@ -148,6 +150,9 @@ class PushWorld:
             if url.host == "recent" and len(self.epochs) > 2:
                 return 200, make_epochs(dict(list(self.epochs.items())[-2:])) | {"partial": True}
             return 200, make_epochs(self.epochs)
+        if url.path.endswith("/network"):
+            idle = self.idle.get(url.host, {})
+            return 200, {"idle": {pair: {"state": state} for pair, state in idle.items()}}
         pairs = url.params["pair"].split(",")
         known = {pair for document in self.epochs for pair in document.pairs}
         if not known.issuperset(pairs) or len(pairs) > 100:

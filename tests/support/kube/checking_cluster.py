@@ -14,11 +14,13 @@ from pathlib import Path
 
 from gossip_price.adapters.wait_files import WaitFiles
 from gossip_price.config.settings import load_source_settings
+from gossip_price.markets.gates import Gates
 from gossip_price.markets.plan import Plan
 from gossip_price.pricing.reasons import Reason
 from gossip_price.proofs.types import SourcePrice
-from gossip_price.readmodel.status import describe_withheld
+from gossip_price.readmodel.status import make_withheld
 from gossip_price.runtime.controls_watch import ControlsWatch
+from gossip_price.runtime.gate_watch import GateWatch
 from gossip_price.runtime.price_guard import PriceGuard
 from gossip_price.spec.controls import CONTROLS_FILE, digest_pricing
 from gossip_price_operator.cluster import kube as k
@@ -60,7 +62,7 @@ class _Sources:
     def find_answer_age_s(self, _pair):
         return 0
 
-    async def observe(self, pairs, *_):
+    async def observe(self, pairs, *_, **__):
         return tuple(SourcePrice(pair, int(self.prices.get(pair, 0) * ONE)) for pair in pairs)
 
     probe = observe
@@ -81,6 +83,12 @@ class _Pod:
         self.controls = ControlsWatch(
             cluster.directory / "network.json", pricing=digest_pricing(variables), max_edit_bp=None
         )
+        self.gates = GateWatch(
+            lambda: self.controls.controls.gates or Gates(),
+            get_inputs=lambda: self.sources.plan,
+            get_current=lambda: cluster.document,
+            wall_s=lambda: cluster.now_s,
+        )
         self.guard = PriceGuard(
             self.sources,
             WaitFiles.beside(journal),
@@ -89,6 +97,7 @@ class _Pod:
             find_round=lambda _pair: None,
             get_current=lambda: cluster.document,
             wall_s=lambda: cluster.now_s,
+            find_gated=self.gates.find_own,
         )
         self.has_queried = False
 
@@ -157,10 +166,9 @@ class CheckingCluster(FaultyCluster):
                 found[number],
                 prices=found[number].prices if self.pods[number].proven else (),
                 withheld_edits={
-                    pair: describe_withheld(wait)
-                    for pair, wait in waits
-                    if wait.reason is Reason.EDIT
+                    pair: make_withheld(wait) for pair, wait in waits if wait.reason is Reason.EDIT
                 },
+                idle=dict(self.pods[number].gates.describe()),
                 unchecked_edits=frozenset(guard.list_unchecked()),
             )
         return found

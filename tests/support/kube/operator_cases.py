@@ -137,6 +137,7 @@ def make_health(now: int, interval: int = 600, **changes: Any) -> NodeHealth:
         store_up=True,
         priced=1,
         queried_pairs=frozenset({price.pair}),
+        idle={},
         cause=classify_readiness(changes.get("problems", {})),
         store_cause=classify(changes.get("store_problem")),
         source_cause=classify(changes.get("source_problem")),

@@ -620,6 +620,14 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
             terms={"interval_seconds": 2, "settle_cap_seconds": 3},
         ),
     ),
+    "GossipPriceWithheld": (
+        Case("from the first scrape", {("withheld_pairs", "a", ""): "0 2 2"}, at=1, fires=({},)),
+        Case("the wait has ended", {("withheld_pairs", "a", ""): "0 2 0"}, at=2),
+    ),
+    "GossipPriceHalted": (
+        Case("one node", {("idle_pairs", "a", 'state="halted"'): "0 1"}, at=1, fires=({},)),
+        Case("closed", {("idle_pairs", "a", 'state="closed"'): "1 1"}, at=1),
+    ),
     "GossipPriceJump": (
         Case(
             "one alert for all nodes",

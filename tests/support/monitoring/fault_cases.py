@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from gossip_price.core.events import StoreDown
 from gossip_price.network.epochs import EpochChain
 from gossip_price.network.status_response import HAS_BACKLOG, NO_DATABASE, StatusOutlier
+from gossip_price.pricing.price_check import Wait
+from gossip_price.pricing.reasons import Reason
 from support.monitoring.monitored_world import MonitoredWorld
 from support.protocol.networks import PAIR, make_network
 from support.protocol.world import PRICE
@@ -100,6 +102,11 @@ def _add_outlier(world):
     world.select(0).outliers.append(StatusOutlier(source="vendor.internal", count=1, since=since))
 
 
+def _withhold(world):
+    wait = Wait(Reason.JUMP, world.wall_ms // 1000, "", 100 * PRICE, PRICE, delay_s=3_600)
+    world.select(0).waits[TOKEN] = wait
+
+
 def _stall_writes(world):
     world.server.write = lambda *_: None
     world.select(0).own_problems.append((HAS_BACKLOG, "(for 11 minutes)"))
@@ -131,10 +138,13 @@ FAULTS = {
     "others' sources fail": FaultCase(
         quote(dict.fromkeys(range(1, 7))),
         "sources",
-        f"sources of Globex, Initech, Hooli, Umbrella, Vandelay and 1 more give no {TOKEN} price",
+        f"Globex, Initech, Hooli, Umbrella, Vandelay and 1 more observe no {TOKEN} price",
         ("PairUnpriced",),
         members=7,
         is_one_scraped=True,
+    ),
+    "a price is withheld": FaultCase(
+        _withhold, "withheld", f"{TOKEN} is withheld: .* too far from the last", ("Withheld",)
     ),
     "a source is wrong": FaultCase(
         _add_outlier, "outlier", f"an outlier for {TOKEN}", ("SourceOutlier",)

@@ -15,10 +15,12 @@ from prometheus_client import CollectorRegistry
 
 from gossip_price.api import make_app
 from gossip_price.core import events as ev
+from gossip_price.markets.gates import Gates
 from gossip_price.network.keys import format_address
 from gossip_price.network.status_response import StatusEvidence
 from gossip_price.ports import Connection, StoreUnavailableError
 from gossip_price.readmodel.status import Self
+from gossip_price.runtime.gate_watch import GateWatch
 from gossip_price.runtime.node_site import NodeSite
 from gossip_price.runtime.own_problems import find_round_problems
 from gossip_price.runtime.site import BootstrapSite, NodeContext
@@ -40,11 +42,22 @@ class Process:
         self.ready_problems = {}
         self.outliers = []
         self.failing_since = {}
+        self.waits = {}
         self.source = SimpleNamespace(
             seen=(), simulated=False, queried_s=None, get_errors=dict, describe_rejected=dict
         )
         watch = SimpleNamespace(list_outliers=self._list_outliers, get_distances=dict)
         recorder = SimpleNamespace(describe=lambda: _NO_EVIDENCE)
+
+        def wall_s():
+            return world.now(node).wall_ms // 1000
+
+        def get_current():
+            return node.chain.get_current(wall_s())
+
+        self.gates = GateWatch(
+            lambda: world.gates[node.index], get_inputs=dict, get_current=get_current, wall_s=wall_s
+        )
         me = node.signer.address
         is_member = node.index < len(world.network.signing_secrets)
         context = world.make_context(
@@ -52,6 +65,8 @@ class Process:
             node,
             lambda: world.list_peers(node),
             find_problems=lambda: self.ready_problems,
+            list_waits=lambda: self.waits,
+            describe_idle=self.gates.describe,
             find_own_problems=lambda: [
                 *self.own_problems,
                 *find_round_problems(machine, world.now(node)),
@@ -69,12 +84,9 @@ class Process:
             evidence=SimpleNamespace(watch=watch, recorder=recorder, observe=lambda _event: None),
         )
 
-        def wall_s():
-            return world.now(node).wall_ms // 1000
-
         self.registry = CollectorRegistry()
         self.metrics = metrics.NodeMetrics(
-            self.registry, node.chain.documents, me=me, wall_s=wall_s
+            self.registry, node.chain.documents, me=me, wall_s=wall_s, find_idle=self.gates.find
         )
         backlog = metrics.BacklogCollector(
             lambda: machine.describe_backlog(world.now(node)), wall_s
@@ -86,10 +98,11 @@ class Process:
             metrics.FaultCollector(site.list_faults),
             metrics.HealthCollector(context.find_problems, int),
             metrics.JumpCollector(site.get_jumps),
+            metrics.PairStateCollector(get_current, site.list_idle, lambda: self.waits),
             metrics.SourceCollector(lambda: ({}, {}), lambda: self.failing_since),
             metrics.MembersCollector(
                 lambda: world.now(node),
-                lambda: node.chain.get_current(wall_s()),
+                get_current,
                 machine.describe_presence,
                 context.transport.get_connections,
                 site.get_deviations,
@@ -97,7 +110,8 @@ class Process:
             ),
         ):
             self.registry.register(collector)
-        self.observers = (self.metrics.observe, backlog.observe, *site.observers)
+        counting = self.gates.omit_expected(self.metrics.observe, backlog.observe)
+        self.observers = (counting, *site.observers)
 
     def _list_outliers(self, since_s=float("inf")):
         return [one for one in self.outliers if min(one.since.values()) <= since_s]
@@ -129,6 +143,8 @@ class MonitoredWorld(World):
 
     def __init__(self, network, monkeypatch):
         self.processes = {}
+        #: Each node's `halted` and `hours`. `drop_idle_prices` applies them to the sources.
+        self.gates = defaultdict(Gates)
         self.names = dict(zip(map(format_address, network.document.addresses), NAMES, strict=False))
         #: The value in each minute, by target, metric and labels.
         self.series = defaultdict(dict)
@@ -172,6 +188,18 @@ class MonitoredWorld(World):
                         key = target, one.name, tuple(one.labels.items())
                         self.series[key][self.minute] = one.value
             self.minute += 1
+
+    def drop_idle_prices(self):
+        """Stand in for the members' `PriceGuard`."""
+        observe = self.market.observe
+
+        def observe_due(member, asked, true_ms, *limits):
+            quotes = observe(member, asked, true_ms, *limits)
+            idle = self.gates[member].find_idle(self.network.document.get_round(true_ms // 1000))
+            prices = zip(asked, quotes.prices, strict=True)
+            return quotes._replace(prices=tuple(None if p in idle else one for p, one in prices))
+
+        self.market.observe = observe_due
 
     def set_links(self, connected):
         """Limit the direct connections. Gossip still arrives unless `drops` says otherwise."""

@@ -15,7 +15,7 @@ from support.monitoring.real_prometheus import ROOT, run_promtool
 SCHEMES = ("plain", "operator")
 #: The alerts that fire now, and those that have fired at any time, by name and fault.
 FIRING = 'group by (alertname, fault) (ALERTS{alertstate="firing"})'
-FIRED = 'group by (alertname, fault) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+FIRED = 'group by (alertname, fault) (max_over_time(ALERTS{alertstate="firing"}[5d]))'
 
 
 def check_queries(world, targets, expected, directory):

@@ -17,8 +17,10 @@ from gossip_price.config import price_source
 from gossip_price.config.host_manifest import HostManifest
 from gossip_price.config.price_source import make_price_source
 from gossip_price.network.bands import add_edges
+from gossip_price.network.epochs import EpochChain
 from gossip_price.proofs.types import Now
 from gossip_price.runtime.controls_watch import ControlsWatch
+from gossip_price.runtime.manifest_watch import ManifestWatch
 from gossip_price.runtime.price_guard import PriceGuard
 from gossip_price.runtime.source_switch import SourceSwitch
 from gossip_price.spec.parse import make_resource
@@ -53,6 +55,8 @@ class GuardedMember:
         self.market = {"ACME": 1, "ETH": 2000}
         #: The names of the sources that answer with an error.
         self.failing = set()
+        #: The time that the API gives its prices, if it has frozen.
+        self.frozen_s = None
         self.proven = {}
         self.rounds = {}
         #: Without a manifest, the limit for edits is the operator's or the default.
@@ -65,6 +69,8 @@ class GuardedMember:
         """Start or restart, with another spec if one is given."""
         if spec is not None and spec != self._spec:
             self._load(spec)
+        self.manifest = ManifestWatch(self._host_manifest, {})
+        self.manifest.start(EpochChain([self._document]), self.now_s)
         respond = httpx.MockTransport(self._respond)
         with (
             patch.object(observer, "make_client", lambda *_: httpx.AsyncClient(transport=respond)),
@@ -85,10 +91,18 @@ class GuardedMember:
             find_round=lambda pair: self.rounds.get(pair) if pair in self.proven else None,
             get_current=lambda: self._document,
             wall_s=lambda: self.now_s,
+            find_gated=self._find_gated,
         )
         if may_probe:
             with _NO_RETRIES:
                 await self.guard.probe(self._document.pairs, 30)
+
+    def save(self, spec):
+        """Edit the running member's manifest. A string replaces the whole file."""
+        text = spec if isinstance(spec, str) else json.dumps(make_resource(spec))
+        (self.directory / "manifest.json").write_text(text)
+        self.manifest.poll(EpochChain([self._document]), self.now_s, None, None)
+        self.guard.poll()
 
     def now(self):
         return Now(wall_ms=self.now_s * 1_000, mono_ms=self.now_s * 1_000)
@@ -117,11 +131,14 @@ class GuardedMember:
         """Run the command, and return its exit code."""
         return run(["accept", *pairs, "--data", str(self.directory)])
 
+    def _find_gated(self, round_):
+        return self.manifest.gates.find_idle(round_)
+
     def _load(self, spec):
         self._spec = spec
         path = self.directory / "manifest.json"
         path.write_text(json.dumps(make_resource(spec)))
-        manifest = HostManifest(path, {})
+        manifest = self._host_manifest = HostManifest(path, {})
         names = ("GP_NETWORK_FILE", "GP_IDENTITYKEY_FILE", "GP_SIGNINGKEY_FILE", "GP_JOURNAL_FILE")
         self._settings = manifest.load_settings(dict.fromkeys(names, str(path)))
         banded = [one["name"] for one in spec["pairs"] if one.get("band")]
@@ -132,5 +149,5 @@ class GuardedMember:
         if request.url.host.removesuffix(".test") in self.failing:
             return httpx.Response(503, stream=httpx.ByteStream(b""))
         quoted = {name: str(price) for name, price in self.market.items() if price}
-        quoted["time"] = self.now_s
+        quoted["time"] = self.frozen_s or self.now_s
         return httpx.Response(200, stream=httpx.ByteStream(json.dumps(quoted).encode()))

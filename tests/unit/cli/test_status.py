@@ -535,7 +535,7 @@ STALE = f"{PAIR}: the latest settled price is 100 s old (limit: 75 s)"
         ({"priced": 0, "problem": REFUSED}, [], 4, [OWN_SOURCES]),
         ({"priced": 5, "problem": REFUSED, "counted": {PAIR: 0}}, [], 4, [OWN_SOURCES]),
         ({"priced": 5, "problem": "A-B: x", "counted": {"A-B": 0, PAIR: 1}}, [], 4, []),
-        ({}, ["1", None, "1", None], 4, [f"the sources of members 1, 3 give no {PAIR} price"]),
+        ({}, ["1", None, "1", None], 4, [f"members 1, 3 observe no {PAIR} price"]),
         ({}, ["1", None, "1", "1"], 4, []),
         ({}, ["1", None], 2, [NO_QUORUM]),
         ({}, ["1", None], 4, [TOO_FEW]),

@@ -45,7 +45,7 @@ def test_each_step_has_commands_for_each_platform():
         platforms = re.findall(r"^# ([\w ]+)", block, re.MULTILINE)
         # The operator starts what has stopped, and `curl` is the same everywhere.
         if not ("systemctl start" in block or block.startswith("curl")):
-            assert platforms == ["One server", "Host", "Kubernetes"], block
+            assert [*dict.fromkeys(platforms)] == ["One server", "Host", "Kubernetes"], block
 
 
 def test_index_leads_to_every_runbook():

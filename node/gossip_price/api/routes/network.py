@@ -13,7 +13,7 @@ from starlette.routing import BaseRoute, Route
 
 from gossip_price.api.http.parameters import Parameters
 from gossip_price.core.sync.missed_rounds import COMPLETE, Completeness
-from gossip_price.formats.responses.network import Network, NetworkFault
+from gossip_price.formats.responses.network import Network, Verdict
 from gossip_price.network.status_response import StatusDegraded, StatusNetworkFile
 from gossip_price.readmodel.network_view import (
     NetworkFacts,
@@ -46,11 +46,12 @@ class NetworkPage:
         self._refresh()
         return self._body
 
-    def read_with(self, faults: list[NetworkFault]) -> bytes:
-        """Return the body with the faults, which are computed from the rest of it."""
+    def read_with(self, verdict: Verdict) -> bytes:
+        """Return the body with the verdict, which is computed from the rest of it."""
         self._refresh()
-        if faults != self._described.faults:
-            self._described.faults = faults
+        described = self._described
+        if verdict != (described.faults, described.idle, described.withheld):
+            described.faults, described.idle, described.withheld = verdict
             self._body = msgspec.json.encode(self._described)
         return self._body
 
@@ -84,14 +85,14 @@ class NetworkPage:
 
 
 def make_network_routes(
-    page: NetworkPage, list_faults: Callable[[], list[NetworkFault]] = list
+    page: NetworkPage, find_verdict: Callable[[], Verdict] = lambda: Verdict([])
 ) -> list[BaseRoute]:
     """Return the `/api/v1/network` route, served from `page`."""
 
     async def network(request: Request) -> Response:
         Parameters(request, ())
         headers = {"cache-control": "no-store"}
-        body = page.read_with(list_faults())
+        body = page.read_with(find_verdict())
         return Response(body, media_type="application/json", headers=headers)
 
     return [Route("/api/v1/network", network, methods=["GET"])]

@@ -1,6 +1,7 @@
 // Decides what the page may present as current. Every panel takes that from here.
 
 import { findLeadingReport, findRoundBetween } from "./model.js";
+import { findIdle } from "./pair-states.js";
 
 /** Interval for polling the network status, because a dead connection produces no events. */
 export const POLL_MS = 10_000;
@@ -47,6 +48,7 @@ export const isLatestStale = ({ latest }) => ["old", "late"].includes(latest.ver
  * The list of pairs is judged by the time of its request, because newer prices may have settled since.
  */
 export function isPriceStale(state, pair, timeMs) {
+  if (findIdle(state, pair)) return false;
   if (pair === state.pair && isLatestStale(state)) return true;
   return timeMs !== null && state.quotesTimeMs - timeMs > 1000 * state.network.overdueAge;
 }

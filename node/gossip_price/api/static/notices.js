@@ -6,6 +6,7 @@ import { formatBasisPoints, formatPlural, formatPrice, formatRatio, formatSpread
 import { getConnection, isOutdated } from "./freshness.js";
 import { findJump, getNow, listRecentPrices } from "./model.js";
 import { describeOutage } from "./outage.js";
+import { describeIdle } from "./pair-states.js";
 
 /** A price jump is shown as an alert while it is among this many latest prices. */
 const JUMP_ALERT_PRICES = 12;
@@ -82,7 +83,7 @@ export function findNotices(state, nowMs) {
 /** Return the banners about the network's present state. */
 function findWarnings(state, nowMs) {
   const { network } = state;
-  const notices = describeFaults(network);
+  const notices = [...describeFaults(network), ...describeIdle(state)];
   const add = (...fields) => notices.push(makeNotice(...fields));
   const { quorum, members, networkFile: file } = network;
   if (file?.summary && !file.problem?.includes(file.summary)) {

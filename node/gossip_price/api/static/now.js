@@ -6,6 +6,7 @@ import { isUnpriced } from "./freshness.js";
 import { describeOffline, findJump, findLeadingReport, getNow, isOffline, analyzeRound } from "./model.js";
 import { drawMember, formatMember } from "./names.js";
 import { describeOwnFailure } from "./outage.js";
+import { findIdle, findPairState } from "./pair-states.js";
 import { setRoundLink } from "./view.js";
 
 const PREVIOUS_ROUNDS = 4;
@@ -37,7 +38,7 @@ function drawCurrent(state, round, now) {
   const analysis = analyzeRound(state, round);
   setRoundLink(find("now-time"), state, 1000 * round.round, " UTC");
   const hasNoPrice = isUnpriced(state, round);
-  setText(find("now-stage"), hasNoPrice ? `No ${state.pair} price${explainUnpriced(round)}` : describe(state, round, leading));
+  setText(find("now-stage"), hasNoPrice ? `No ${state.pair} price${explainUnpriced(state, round)}` : describe(state, round, leading));
   setText(find("now-cause"), hasNoPrice ? (describeOwnFailure(state) ?? "") : "");
   find("now-stage").dataset.state = getPairState(state, round);
   drawMeter(find("now-meter"), state, round, leading, now);
@@ -133,7 +134,15 @@ function describeObservation(observation, signed) {
     : formatPrice(observation.price);
 }
 
-const getPairState = (state, round) => (isUnpriced(state, round) ? "lost" : round.state);
+function getPairState(state, round) {
+  if (!isUnpriced(state, round)) return round.state;
+  return isIdleIn(state, round) ? "idle" : "lost";
+}
+
+/** Whether the selected pair is halted or closed, and no member observed it in the round. */
+function isIdleIn(state, { observed }) {
+  return findIdle(state, state.pair) !== null && observed.every(({ price }) => price === null);
+}
 
 /** Return a one-line status for the current round, which has a price or may still get one. */
 function describe({ network }, round, leading) {
@@ -158,7 +167,11 @@ function describe({ network }, round, leading) {
 }
 
 /** Return why a round has no price for the selected pair, after a colon, or "" if that is unknown. */
-function explainUnpriced({ state, reason, observed, needed }) {
+function explainUnpriced(page, round) {
+  const { state, reason, observed, needed } = round;
+  const pairState = findPairState(page, page.pair);
+  if (pairState !== null && isIdleIn(page, round)) return `: ${pairState}`;
+  if (pairState === "withheld" && round === page.rounds[0]) return ": withheld by this node";
   if (reason && reason !== "no_price") return `: ${REASONS[reason] ?? reason}`;
   const count = observed.filter(({ price }) => price !== null).length;
   if (count === 0 && observed.length > 0) return ": no member observed one";
@@ -168,7 +181,7 @@ function explainUnpriced({ state, reason, observed, needed }) {
 
 /** Return a short status for a previous round. */
 function describeBriefly(state, round, leading) {
-  if (isUnpriced(state, round)) return `no price${explainUnpriced(round)}`;
+  if (isUnpriced(state, round)) return `no price${explainUnpriced(state, round)}`;
   const label = { signing: "not proven", proven: "settling", observing: "no report" }[round.state] ?? round.state;
   return leading ? `${label}, ${leading.signers.length} of ${state.network.members.length}` : label;
 }

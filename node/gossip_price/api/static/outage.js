@@ -5,6 +5,7 @@ import { formatDuration, formatTime } from "./format.js";
 import { isCurrent, isLatestStale } from "./freshness.js";
 import { getNow } from "./model.js";
 import { isolate } from "./names.js";
+import { findIdle, findPairState } from "./pair-states.js";
 import { describeReason, isUnlisted } from "./sources.js";
 
 /** The most failing sources that a sentence names. The sources panel lists all. */
@@ -24,8 +25,10 @@ export function describeOutage(state) {
   const { network, pair } = state;
   const [overdue, failing] = ["price", "sources"].map((kind) => listFaults(network, kind));
   const isCovered = (faults) => faults.some(({ pairs }) => pairs.includes(pair));
-  const stale = isCovered(overdue) ? null : describeStale(state);
-  const unobserved = isCovered(failing) ? null : describeUnobserved(state);
+  // An idle or withheld pair has a banner of its own.
+  const isExplained = findIdle(state, pair) !== null || findPairState(state, pair) !== null;
+  const stale = isExplained || isCovered(overdue) ? null : describeStale(state);
+  const unobserved = isExplained || isCovered(failing) ? null : describeUnobserved(state);
   const ownFailure = describeOwnFailure(state);
   // The page's sentence about this node's sources says more than the fault for the same pair.
   const isRepeated = ({ member, pairs }) => ownFailure !== null && member !== null && pairs.join() === pair;
@@ -38,7 +41,9 @@ export function describeOutage(state) {
   ];
   const text = lines.filter(Boolean).join("\n");
   if (overdue.length > 0) return { kind: "bad", title: "Price overdue.", text };
-  if (failing.length > 0 || unobserved !== null) return { kind: "bad", title: "Source failure.", text };
+  // Only this node's own sources are known to fail.
+  const isOwn = ownFailure !== null || failing.some(({ member }) => member !== null);
+  if (failing.length > 0 || unobserved !== null) return { kind: "bad", title: isOwn ? "Source failure." : "No price.", text };
   if (stale !== null) return { kind: "warn", title: "Price is stale.", text };
   return ownFailure === null ? null : { kind: "warn", title: "Source failure.", text };
 }
@@ -50,7 +55,7 @@ function describeStale(state) {
   return `The latest ${state.pair} price is from ${time} UTC, but a new one is expected every ${interval}.`;
 }
 
-/** Name the members that observed no price, if too few others did. Their errors are not known here. */
+/** Name the members that observed no price, if too few others did. This node cannot know why. */
 function describeUnobserved({ network, pair, rounds }) {
   const { needed } = network.quorum;
   // With fewer observations than a quorum, working sources would not give a price either.
@@ -60,13 +65,13 @@ function describeUnobserved({ network, pair, rounds }) {
   if (empty.size === 0 || observed.length - empty.size >= needed) return null;
   const members = network.members.filter(({ address }) => empty.has(address));
   const labels = members.map(({ name, index }) => (name ? isolate(name) : `member ${index}`));
-  return `The sources of ${joinSome(labels, MEMBERS_NAMED, ", ")} give no ${pair} price.`;
+  return `No ${pair} price is observed by ${joinSome(labels, MEMBERS_NAMED, ", ")}.`;
 }
 
 /** Explain why this node's sources give the selected pair no price, or return null if they give one. */
 export function describeOwnFailure(state) {
   const { pair, sources } = state;
-  if (sources?.counted?.[pair] !== 0 || !isCurrent(state, "sources")) return null;
+  if (sources?.counted?.[pair] !== 0 || !isCurrent(state, "sources") || findIdle(state, pair)) return null;
   return `This node observes no ${pair} price. ${explainSources(sources, pair)}.`;
 }
 

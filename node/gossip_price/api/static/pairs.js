@@ -6,6 +6,7 @@ import { formatConfidence, formatDuration, formatRatio, formatShortPrice } from 
 import { isPriceStale } from "./freshness.js";
 import { getNow } from "./model.js";
 import { describePair, findBestMatch, listPairs, ORDERS } from "./pair-list.js";
+import { findPairState } from "./pair-states.js";
 import { formatViewUrl } from "./view.js";
 
 /** Rows drawn above and below the visible ones, so that scrolling shows no empty space. */
@@ -174,7 +175,8 @@ function updateRow(state, row, index) {
   // Only the largest unit fits.
   const age = ageMs === null ? UNKNOWN : formatDuration(ageMs).split(" ")[0];
   const missing = state.quotes === null ? UNKNOWN : "no price";
-  const shown = JSON.stringify([entry, index, age, isStale, missing, state.view, state.pair, active]);
+  const pairState = findPairState(state, pair);
+  const shown = JSON.stringify([entry, index, age, isStale, pairState, missing, state.view, state.pair, active]);
   if (row.shown === shown) return;
   row.shown = shown;
   row.style.setProperty("--index", index);
@@ -194,10 +196,11 @@ function updateRow(state, row, index) {
   if (confidence === null) setCell(confidenceCell, UNKNOWN, "minor absent");
   else setCell(confidenceCell, `±${formatConfidence(confidence)}`, "minor");
   const percent = change === null ? UNKNOWN : formatRatio(change);
-  const direction = isStale ? "minor" : ({ "+": "up", "−": "down" }[percent[0]] ?? "minor");
+  const direction = isStale || pairState ? "minor" : ({ "+": "up", "−": "down" }[percent[0]] ?? "minor");
   if (otherPeriodMs === null) setCell(changeCell, percent, direction);
   else setCell(changeCell, `${percent}*`, direction, `Change over ${formatDuration(otherPeriodMs)}`);
-  setCell(ageCell, age, isStale ? "stale" : "minor", isStale ? "Stale price" : "");
+  if (pairState === null) setCell(ageCell, age, isStale ? "stale" : "minor", isStale ? "Stale price" : "");
+  else setCell(ageCell, pairState, pairState === "closed" ? "minor" : "stale", `Age of the last price: ${age}`);
   setCell(sourcesCell, String(sources ?? UNKNOWN), "minor");
   sourcesCell.dataset.unit = sources === 1 ? "source" : "sources";
 }

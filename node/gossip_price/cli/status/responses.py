@@ -32,6 +32,8 @@ _STATUS_DECODER: Final = make_status_decoder(
         "outliers",
         "evidence",
         "networkFile",
+        "idle",
+        "withheld",
     ),
     limits={"disagreement.pairs": msgspec.Meta(min_length=1)},
 )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Annotated, Literal, NamedTuple
 
 from msgspec import Meta, field
 
@@ -11,12 +11,14 @@ from gossip_price.network.status_response import (
     Count,
     EpochName,
     Hash,
+    IdlePairs,
     LatestDisagreement,
     Pair,
     ResponseBody,
     Role,
     StatusNetworkFile,
     Time,
+    WithheldPairs,
 )
 
 FaultKind = Literal[
@@ -25,6 +27,7 @@ FaultKind = Literal[
     "bootstrap",
     "quorum",
     "sources",
+    "withheld",
     "outlier",
     "disagreement",
     "member",
@@ -167,11 +170,20 @@ class NetworkFault(ResponseBody):
     member: Annotated[Address | None, Meta(description="The member that it concerns, if any.")]
     text: Annotated[str, Meta(description="A description for people, whose wording may change.")]
     pairs: Annotated[
-        list[Pair], Meta(description="The pairs of a `sources`, `price` or `waiting` fault.")
+        list[Pair],
+        Meta(description="The pairs of a `sources`, `withheld`, `price` or `waiting` fault."),
     ] = field(default_factory=list)
     missing: Annotated[
         list[Address], Meta(description="The members that a `quorum` fault names as missing.")
     ] = field(default_factory=list)
+
+
+class Verdict(NamedTuple):
+    """The fields of `Network` that are computed from its other fields and from the status."""
+
+    faults: list[NetworkFault]
+    idle: IdlePairs = None
+    withheld: WithheldPairs = None
 
 
 class NetworkHealth(ResponseBody):
@@ -242,3 +254,5 @@ class Network(ResponseBody):
         list[NetworkFault],
         Meta(description="Empty if the network is healthy. Updated at most once a second."),
     ] = field(default_factory=list)
+    idle: IdlePairs = None
+    withheld: WithheldPairs = None

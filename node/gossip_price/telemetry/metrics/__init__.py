@@ -13,6 +13,7 @@ from gossip_price.telemetry.metrics.health import HEALTH_FAMILIES, HealthCollect
 from gossip_price.telemetry.metrics.jumps import JUMP_FAMILIES, JumpCollector
 from gossip_price.telemetry.metrics.members import MEMBER_FAMILIES, MembersCollector
 from gossip_price.telemetry.metrics.node import DIAGNOSTIC_FAMILIES, NodeMetrics
+from gossip_price.telemetry.metrics.pair_states import PAIR_STATE_FAMILIES, PairStateCollector
 from gossip_price.telemetry.metrics.price_age import PRICE_AGE_FAMILIES, PriceAgeCollector
 from gossip_price.telemetry.metrics.process import PROCESS_FAMILIES, make_registry
 from gossip_price.telemetry.metrics.sources import SOURCE_FAMILIES, SourceCollector
@@ -38,6 +39,7 @@ NODE_FAMILIES = order(
         *MEMBER_FAMILIES,
         *JUMP_FAMILIES,
         *PRICE_AGE_FAMILIES,
+        *PAIR_STATE_FAMILIES,
     )
 )
 
@@ -54,6 +56,7 @@ __all__ = [
     "JumpCollector",
     "MembersCollector",
     "NodeMetrics",
+    "PairStateCollector",
     "PriceAgeCollector",
     "SourceCollector",
     "StorageCollector",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Final
 
 from prometheus_client.core import Metric
@@ -26,12 +26,12 @@ def _gauge(name: str, description: str) -> Family:
 _OBSERVED = _gauge("observed_price", "Latest price observed by this node's sources, or NaN.")
 _UNOBSERVED = _gauge(
     "rounds_unobserved_in_a_row",
-    "Consecutive rounds in which this node's sources returned no price for the pair.",
+    "Consecutive rounds in which this node observed no price for the pair, unless it is idle.",
 )
 _PROVEN = _gauge("proven_price", "Latest price proven since this node started, or NaN.")
 _UNPRICED = _gauge(
     "rounds_unpriced_in_a_row",
-    "Consecutive proven rounds that had no price for the pair.",
+    "Consecutive proven rounds that had no price for the pair, unless it is idle.",
 )
 PAIR_FAMILIES: Final = (_OBSERVED, _UNOBSERVED, _PROVEN, _UNPRICED)
 
@@ -39,7 +39,10 @@ PAIR_FAMILIES: Final = (_OBSERVED, _UNOBSERVED, _PROVEN, _UNPRICED)
 class PairGauges:
     """Tracks each pair's latest observed and proven price, and consecutive rounds without one."""
 
-    def __init__(self, wall_s: Callable[[], float]) -> None:
+    def __init__(
+        self, wall_s: Callable[[], float], find_idle: Callable[[int], Container[str]]
+    ) -> None:
+        self._find_idle = find_idle
         self._documents: dict[bytes, Document] = {}
         self._observed = _Newest(wall_s)
         self._proven = _Newest(wall_s)
@@ -54,11 +57,16 @@ class PairGauges:
 
     def record_observed(self, diagnostic: Diagnostic) -> None:
         """Record the prices that this node observed in a round."""
-        self._observed.take(diagnostic, self._documents.get(diagnostic.epoch))
+        idle = self._find_idle(diagnostic.round)
+        self._observed.take(diagnostic, self._documents.get(diagnostic.epoch), idle)
+        # No round is proven while every pair is idle.
+        for pair in filter(idle.__contains__, self._proven.rounds_without if idle else ()):
+            self._proven.rounds_without[pair] = 0
 
     def record_proven(self, diagnostic: Diagnostic) -> None:
         """Record the prices of a proven report."""
-        self._proven.take(diagnostic, self._documents.get(diagnostic.epoch))
+        idle = self._find_idle(diagnostic.round)
+        self._proven.take(diagnostic, self._documents.get(diagnostic.epoch), idle)
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current per-pair gauges."""
@@ -77,7 +85,7 @@ class _Newest:
         self.prices: dict[str, float] = {}
         self.rounds_without: dict[str, int] = {}
 
-    def take(self, diagnostic: Diagnostic, document: Document | None) -> None:
+    def take(self, diagnostic: Diagnostic, document: Document | None, idle: Container[str]) -> None:
         """Record a round's prices, unless it is ahead or no newer than the last recorded."""
         if not self._round.advance(diagnostic.round) or document is None:
             return
@@ -88,7 +96,8 @@ class _Newest:
             self.prices = {pair: self.prices.get(pair, math.nan) for pair in pairs}
             self.rounds_without = {pair: self.rounds_without.get(pair, 0) for pair in pairs}
         for pair, price in zip(pairs, select_listed(document, diagnostic.prices), strict=False):
-            self.rounds_without[pair] = 0 if price else self.rounds_without.get(pair, 0) + 1
+            is_served = price or pair in idle
+            self.rounds_without[pair] = 0 if is_served else self.rounds_without.get(pair, 0) + 1
             if price:
                 self.prices[pair] = price / 10**PRICE_DECIMALS
 

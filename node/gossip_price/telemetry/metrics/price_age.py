@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from typing import Final
 
 from prometheus_client.core import Metric
@@ -17,8 +17,8 @@ from gossip_price.telemetry.families import Family
 _AGE = Family(
     "gauge",
     "gossip_price_stalest_price_age_seconds",
-    "Time since the round of the latest proven price, for the pair where it is longest. +Inf if"
-    " this node knows no price for a pair of the active epoch.",
+    "Time since the round of the latest proven price, for the due pair where it is longest."
+    " +Inf if this node knows no price for a due pair of the active epoch, and 0 if none is due.",
 )
 PRICE_AGE_FAMILIES: Final = (_AGE,)
 
@@ -31,13 +31,18 @@ class PriceAgeCollector(Collector):
         get_chain: Callable[[], EpochChain],
         find_round: Callable[[str], int | None],
         wall_s: Callable[[], float] = time.time,
+        list_idle: Callable[[], Container[str]] = tuple,
     ) -> None:
         self._get_chain = get_chain
         self._find_round = find_round
         self._wall_s = wall_s
+        self._list_idle = list_idle
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current age."""
         now_s = self._wall_s()
-        rounds = map(self._find_round, self._get_chain().get_current(int(now_s)).listed_pairs)
-        yield _AGE.show(max(math.inf if round_ is None else now_s - round_ for round_ in rounds))
+        idle = self._list_idle()
+        pairs = self._get_chain().get_current(int(now_s)).listed_pairs
+        rounds = (self._find_round(pair) for pair in pairs if pair not in idle)
+        ages_s = (math.inf if round_ is None else now_s - round_ for round_ in rounds)
+        yield _AGE.show(max(ages_s, default=0))

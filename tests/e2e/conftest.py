@@ -39,6 +39,7 @@ _ORDER: Final = (
     "test_survival",
     "test_new_image",
     "test_bad_edit",
+    "test_halt",
     "test_changed_jobs",
     "test_transport",
     "test_keys",

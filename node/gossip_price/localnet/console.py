@@ -36,7 +36,7 @@ _STEPS: Final = frozenset({"proven", "settled", "stored"})
 _SHOWN_IN_BANNER: Final = frozenset({"simulated_prices"})
 #: The style and message to print for each of these node events.
 _EVENT_MESSAGES: Final[Mapping[str, tuple[str, str]]] = {
-    "not_observed": (_WARN, "no price from its sources"),
+    "not_observed": (_WARN, "observes no price"),
     "deviation": (_WARN, "its observed price deviates from the agreed price"),
     "withheld": (_WARN, "withheld its signature"),
     "poison": (_BAD, "the database rejected a report"),

@@ -174,7 +174,7 @@ def test_prints_lost_round_once(terminal: Terminal) -> None:
 def test_a_warning_is_not_repeated_within_a_minute(terminal: Terminal) -> None:
     terminal.read("node-1", "not_observed", pair="ETH-USD", reason="timeout")
     terminal.read("node-1", "not_observed", pair="ETH-USD", reason="timeout")
-    assert terminal.messages == ["node-1: no price from its sources (timeout)"]
+    assert terminal.messages == ["node-1: observes no price (timeout)"]
     terminal.now += REPEAT_S
     terminal.read("node-1", "not_observed", pair="ETH-USD", reason="timeout")
     assert len(terminal.lines) == 2

@@ -50,6 +50,7 @@ function drawCurrent(state, round, now) {
     [round.round, members.map((one) => [one.address, one.name, one.state]), signers, [...analysis.byMember]],
     () => members.map((member) => drawChip(member, signers, analysis.byMember.get(member.address))),
   );
+  find("now-chips").classList.toggle("idle", getPairState(state, round) === "idle");
   find("now-chips").classList.toggle("dense", members.length > CHIPS_MAX);
 }
 

@@ -65,7 +65,8 @@ function describeUnobserved({ network, pair, rounds }) {
   if (empty.size === 0 || observed.length - empty.size >= needed) return null;
   const members = network.members.filter(({ address }) => empty.has(address));
   const labels = members.map(({ name, index }) => (name ? isolate(name) : `member ${index}`));
-  return `No ${pair} price is observed by ${joinSome(labels, MEMBERS_NAMED, ", ")}.`;
+  const subject = joinSome(labels, MEMBERS_NAMED, ", ").replace(/^member/, "Member");
+  return `${subject} ${labels.length === 1 ? "observes" : "observe"} no ${pair} price.`;
 }
 
 /** Explain why this node's sources give the selected pair no price, or return null if they give one. */

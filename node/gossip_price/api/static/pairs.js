@@ -200,7 +200,7 @@ function updateRow(state, row, index) {
   if (otherPeriodMs === null) setCell(changeCell, percent, direction);
   else setCell(changeCell, `${percent}*`, direction, `Change over ${formatDuration(otherPeriodMs)}`);
   if (pairState === null) setCell(ageCell, age, isStale ? "stale" : "minor", isStale ? "Stale price" : "");
-  else setCell(ageCell, pairState, pairState === "closed" ? "minor" : "stale", `Age of the last price: ${age}`);
+  else setCell(ageCell, pairState, pairState === "closed" ? "minor word" : "stale word", `Age of the last price: ${age}`);
   setCell(sourcesCell, String(sources ?? UNKNOWN), "minor");
   sourcesCell.dataset.unit = sources === 1 ? "source" : "sources";
 }

@@ -74,6 +74,16 @@ async def test_price_is_overdue_one_allowance_after_the_opening(monkeypatch, tmp
     check_queries(world, [0], {critical: label_alerts(["NoPriceStored"])}, tmp_path)
 
 
+async def test_restart_does_not_take_the_last_price_for_one_of_other_members(monkeypatch):
+    world = start_world(monkeypatch, members=1)
+    world.drop_idle_prices()
+    set_gates(world, Gates.of([PAIR, TOKEN], {}))
+    world.kill(0)
+    world.restart(0)
+    world.run_minutes(2)
+    assert "other members" not in await ask(world, "alerts")
+
+
 async def test_halt_passes_the_health_check_and_warns(monkeypatch, tmp_path):
     world = start_world(monkeypatch)
     world.drop_idle_prices()

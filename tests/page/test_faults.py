@@ -18,12 +18,14 @@ from gossip_price.api import AppServer, make_app
 from gossip_price.cli import run
 from gossip_price.cli.status import DEGRADED, HEALTHY
 from gossip_price.formats.responses.network import FaultKind
+from gossip_price.markets.gates import Gates
+from gossip_price.markets.hours import Hours
 from page.checks import expect_text
 from page.chromium import TIMEOUT_MS
-from support.monitoring.fault_cases import FAULTS, start_world
+from support.monitoring.fault_cases import FAULTS, TOKEN, start_world
 from support.monitoring.monitored_world import MonitoredWorld
 from support.monitoring.scraped_rules import FIRED, FIRING, check_queries, label_alerts
-from support.protocol.networks import make_network
+from support.protocol.networks import PAIR, make_network
 
 pytestmark = [pytest.mark.slow, pytest.mark.asyncio(loop_scope="session")]
 
@@ -146,4 +148,25 @@ async def test_first_price_shows_as_waiting_until_it_settles(open_page, monkeypa
         await expect(page.locator("#notices > *")).to_have_count(1)
         world.run_minutes(2)
         await expect(page.locator("#notices > *")).to_have_count(0, timeout=TIMEOUT_MS)
+        await page.close()
+
+
+async def test_idle_pairs_are_named_and_no_fault(open_page, monkeypatch, capsys):
+    monkeypatch.delenv("COLUMNS", raising=False)
+    world = start_world(monkeypatch)
+    world.drop_idle_prices()
+    gates = Gates.of([TOKEN], {PAIR: Hours("UTC", ("Mon-Fri",))})
+    world.gates.update(dict.fromkeys(range(4), gates))
+    world.run_minutes(LASTING_MINUTES)
+    async with serve(world.select(0).site) as url:
+        assert await asyncio.to_thread(run, ["status", "--url", url]) == HEALTHY
+        printed = capsys.readouterr().out
+        assert f"{PAIR} is closed; the market opens at 2027-01-18T00:00:00Z" in printed
+        assert f"{TOKEN} is halted; to resume" in printed
+
+        page = await open_page(url)
+        await expect_text(page, "#notices .note", f"The market of {PAIR} opens at 2027-01-18 00:00")
+        await expect_text(page, "#notices .warn", f"To resume, set “halted: false” for {TOKEN}")
+        await expect_text(page, "#now-stage", f"No {PAIR} price: closed")
+        await expect(page.locator("#notices > *")).to_have_count(2)
         await page.close()

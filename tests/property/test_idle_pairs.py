@@ -78,6 +78,15 @@ async def test_halt_between_two_rounds_ends_the_wait_of_a_jump(tmp_path):
     assert await member.offer(100, 100, 100) == [None, None, 100]
 
 
+async def test_jump_is_not_shown_as_withheld_while_its_sources_give_no_price(tmp_path):
+    member = GuardedMember(tmp_path)
+    await member.start(make_spec())
+    await member.offer(1, 100)
+    assert member.guard.list_waits().keys() == {ACME}
+    await member.offer(None)
+    assert not member.guard.list_waits()
+
+
 async def test_halt_that_arrives_during_a_query_drops_its_price(tmp_path):
     member = GuardedMember(tmp_path)
     respond = member._respond

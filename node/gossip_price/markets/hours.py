@@ -117,8 +117,9 @@ class HoursSpec(Part):
 
     zone: Text = Field(description="An IANA time zone, such as `America/New_York`.")
     open: _Periods = Field(
+        min_length=1,
         description="The periods in which the market is open, such as `Mon-Fri 09:30-16:00`,"
-        " `Sun 17:00-Fri 17:00` or `2027-11-08 18:00-19:00`. A period excludes its end."
+        " `Sun 17:00-Fri 17:00` or `2027-11-08 18:00-19:00`. A period excludes its end.",
     )
     closed: _Periods = Field(
         default=(),

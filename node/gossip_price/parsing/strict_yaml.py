@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from itertools import islice
 from typing import Any, Final
@@ -79,6 +79,25 @@ def load_resource(text: str, kind: str) -> dict[str, Any]:
         kinds = sorted({show(its_kind) for _, its_kind in resources if its_kind})[:_LISTED_MAX]
         only = f", only {', '.join(kinds)}" if kinds else ""
         raise _make_error(f"found no {kind}{only}; use a file with a resource of `kind: {kind}`")
+
+
+def list_flagged(text: str, path: Sequence[str], flag: str) -> set[str]:
+    """Return the names of the entries with `flag: true` in the list at `path`.
+
+    Unlike loading, this ignores repeated keys and ambiguous values. Raises ProblemsError.
+    """
+    with _reporting(text):
+        nodes = [node for one in _compose(text) for node, _ in _list_resources(one)]
+    for key in path:
+        nodes = [value for node in nodes for value in _get_all(node, key)]
+    entries = [entry for node in nodes if isinstance(node, SequenceNode) for entry in node.value]
+    flagged = (one for one in entries if "true" in (node.value for node in _get_all(one, flag)))
+    return {_get_text(entry, "name") for entry in flagged} - {""}
+
+
+def _get_all(node: Node, name: str) -> list[Node]:
+    entries = node.value if isinstance(node, MappingNode) else []
+    return [value for key, value in entries if key.value == name]
 
 
 def _compose(text: str) -> list[Node]:

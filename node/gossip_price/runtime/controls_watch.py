@@ -31,17 +31,27 @@ class ControlsWatch:
     """Knows the controls from its creation on. A file that becomes unusable is logged and ignored.
 
     `pricing` is the `digest_pricing` of this node's variables. `max_edit_bp` overrides the file.
-    Raises SettingsError if the file is unusable from the start, because it may halt a pair.
+    Raises SettingsError if the file is unusable from the start, because it may halt a pair, unless
+    the node `has_manifest`.
     """
 
-    def __init__(self, network_file: Path, *, pricing: str, max_edit_bp: int | None) -> None:
+    def __init__(
+        self,
+        network_file: Path,
+        *,
+        pricing: str,
+        max_edit_bp: int | None,
+        has_manifest: bool = False,
+    ) -> None:
         self._path = network_file.parent / CONTROLS_FILE
         self._file = PolledFile(self._path, SystemClock())
         self._pricing = pricing
         self._max_edit_bp = max_edit_bp
         self.controls = Controls()
         self._logged = ""
-        if reason := self._read():
+        if has_manifest:
+            self.poll()
+        elif reason := self._read():
             message = f"{reason}; it may halt a pair, so restore the file, or delete it"
             raise SettingsError([Problem(str(self._path), None, message, is_sentence=True)])
 

@@ -123,7 +123,15 @@ class PriceGuard:
         self._save()
 
     def list_waits(self) -> dict[str, Wait]:
-        """Return the running waits by pair, including those whose sources give no price now."""
+        """Return the running waits by pair. That of a jump shows only while it has a price."""
+        waits = self._list_running().items()
+        return {
+            pair: wait
+            for pair, wait in waits
+            if wait.reason is Reason.EDIT or pair in self.withheld
+        }
+
+    def _list_running(self) -> dict[str, Wait]:
         return {
             pair: wait
             for pair, wait in self._state.waits.items()
@@ -134,7 +142,7 @@ class PriceGuard:
 
     def list_unchecked(self) -> list[str]:
         """Return the edited pairs whose first price has yet to be compared with the last."""
-        waits = self.list_waits() if self._edited else {}
+        waits = self._list_running() if self._edited else {}
         return [pair for pair in self._edited if pair in self._proven and pair not in waits]
 
     async def aclose(self) -> None:
@@ -210,9 +218,12 @@ class PriceGuard:
 
     def _spread(self, gated: Mapping[str, Idle]) -> dict[str, Idle]:
         """Return the idle ones among the published pairs."""
+        if not gated:
+            return {}
+        unlisted = set().union(*(outcome.find_unlisted() for outcome in self._switch.outcomes))
         idle: dict[str, Idle] = {}
-        for plan in self._plans if gated else ():
-            found = spread(gated, plan)
+        for plan in self._plans:
+            found = spread(gated, plan, unlisted)
             idle |= {pair: found[pair] for pair in plan.pairs if pair in found}
         return idle
 

@@ -7,17 +7,24 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
-from typing import Any
+from functools import reduce
+from typing import Any, Final, cast
 
 from pydantic import ValidationError
 
 from gossip_price.markets.gates import Gates, Idle, spread
 from gossip_price.markets.hours import HoursSpec
+from gossip_price.parsing.problems import ProblemsError
+from gossip_price.parsing.strict_yaml import list_flagged
 from gossip_price.spec.parse import SpecError, load_yaml
 from gossip_price.spec.parts import ComponentSpec, NetworkSpec, PairSpec
 from gossip_price.spec.price_rules import make_plan
 
 _Model = type[PairSpec] | type[ComponentSpec]
+_PATHS: Final[Mapping[_Model, tuple[str, ...]]] = {
+    PairSpec: ("spec", "pairs"),
+    ComponentSpec: ("spec", "price", "components"),
+}
 
 
 def find_idle_pairs(spec: NetworkSpec, time_s: int) -> dict[str, Idle]:
@@ -50,20 +57,20 @@ def update_gates(gates: Gates, resource: Mapping[str, Any]) -> Gates:
 
 
 def update_gates_from_text(gates: Gates, text: str | None) -> Gates:
-    """Like `update_gates`, for the text of a file. An unreadable file changes nothing."""
-    try:
+    """Like `update_gates`, for the text of a file. One that cannot be loaded can only halt."""
+    with suppress(SpecError):
         return update_gates(gates, load_yaml(text or ""))
-    except SpecError:
+    try:
+        flagged = [list_flagged(text or "", path, "halted") for path in _PATHS.values()]
+    except ProblemsError:
         return gates
+    return Gates.of(gates.halted.union(*flagged), gates.list_hours())
 
 
 def _list_entries(resource: Mapping[str, Any]) -> Iterator[tuple[_Model, Mapping[str, Any]]]:
     """Yield each entry that has a name, as a mapping."""
-    lists: dict[_Model, object] = {
-        PairSpec: _get(_get(resource, "spec"), "pairs"),
-        ComponentSpec: _get(_get(_get(resource, "spec"), "price"), "components"),
-    }
-    for model, entries in lists.items():
+    for model, path in _PATHS.items():
+        entries = reduce(_get, path, cast("object", resource))
         for entry in entries if isinstance(entries, list | tuple) else ():
             mapping = entry if isinstance(entry, Mapping) else {"name": entry}
             if isinstance(mapping.get("name"), str):

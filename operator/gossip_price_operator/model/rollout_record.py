@@ -21,8 +21,8 @@ class RolloutRecord:
     pairs: frozenset[str] = frozenset()
     #: The edit's prices have been compared with the outdated members' prices, and were near them.
     has_agreed: bool = False
-    #: The trial has stopped the rollout, so a pair that becomes idle stays among `pairs`.
-    has_stopped: bool = False
+    #: Those of `pairs` that have stopped the rollout, and so stay there if they become idle.
+    stopping: frozenset[str] = frozenset()
     #: The `Desired.edit_id` of the latest edit that a node was able to try.
     edit_id: str = ""
 
@@ -36,7 +36,7 @@ class RolloutRecord:
             on_trial=frozenset(given.get("onTrial", ())),
             pairs=frozenset(given.get("pairs", ())),
             has_agreed=given.get("pricesAgreed", False),
-            has_stopped=given.get("stopped", False),
+            stopping=frozenset(given.get("stoppingPairs", ())),
             edit_id=given.get("edit", ""),
         )
 
@@ -51,7 +51,7 @@ class RolloutRecord:
             "onTrial": sorted(self.on_trial),
             "pairs": sorted(self.pairs),
             "pricesAgreed": self.has_agreed,
-            "stopped": self.has_stopped,
+            "stoppingPairs": sorted(self.stopping),
             "edit": self.edit_id,
         }
         return {"rollout": {name: value for name, value in fields.items() if value}}

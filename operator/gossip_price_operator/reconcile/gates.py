@@ -41,8 +41,13 @@ async def deliver_gates(kube: Kube, gathered: Gathered, resource: Manifest, now:
 
     text = msgspec.structs.replace(controls, gates=gates).format()
     changes = {"metadata": {"uid": live["metadata"]["uid"]}, "data": {CONTROLS_FILE: text}}
-    gathered.put(await kube.patch(k.CONFIG_MAP, gathered.namespace, name, changes))
     detail = {"network": f"{gathered.namespace}/{network}"}
+    try:
+        gathered.put(await kube.patch(k.CONFIG_MAP, gathered.namespace, name, changes))
+    except RefusedError as error:
+        # The other steps go on, and the status names the members that lack the halt.
+        log.warning("`halted` and `hours` have not reached the nodes: %s", error, extra=detail)
+        return gates
     log.info("updated ConfigMap %s: `halted` or `hours` has changed", name, extra=detail)
     await send_reminders(kube, make_reminders(gathered.pods, (), now, is_changed=True), detail)
     return gates

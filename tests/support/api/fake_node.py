@@ -461,6 +461,8 @@ class FakeNode:
             network_file=valid.network_file,
             sources=StatusSources(priced=None, problem=None),
             outliers=[],
+            idle={},
+            withheld={},
             disagreement=valid.disagreement,
             degraded=find_degraded(valid),
             database=StatusDatabase(reachable=self.database, problem=None),

@@ -1,14 +1,21 @@
 """How a manifest halts, resumes and closes pairs, also beside mistakes."""
 
+from decimal import Decimal
+
 import pytest
 
 from gossip_price.markets.gates import Gates, Idle
 from gossip_price.markets.hours import Hours
+from gossip_price.pricing.combining import Combination
+from gossip_price.pricing.quotes import Quote, SourceError
+from gossip_price.pricing.reasons import Reason
 from gossip_price.spec.gates import find_idle_pairs, update_gates, update_gates_from_text
 from gossip_price.spec.node_settings import PRICING, make_variables
 from gossip_price.spec.parse import SpecError, load_yaml, make_resource, parse_network
+from gossip_price.spec.price_rules import make_plan
 
 ACME = "ACME-USD"
+QUOTE = Quote(Decimal(1), 0)
 WEEKDAYS = {"zone": "UTC", "open": ["Mon-Fri"]}
 HALTED = Gates.of([ACME], {})
 CLOSING = Gates.of([], {ACME: Hours("UTC", ("Mon-Fri",))})
@@ -57,6 +64,32 @@ def test_unreadable_file_changes_nothing(text):
 def test_halt_applies_in_an_invalid_entry(value):
     text = f"spec: {{pairs: [{{name: {ACME}, maxPrice: x, halted: {value}}}], nodes: 5}}"
     assert update_gates_from_text(Gates(), text) == HALTED
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        "halted: false, halted: true",
+        "halted: true, halted: false",
+        "halted: true, jumpDelay: 30:00",
+    ],
+)
+def test_file_with_a_repeated_key_or_an_ambiguous_value_halts_but_does_not_resume(fields):
+    text = f"spec: {{pairs: [ETH-USD, {{name: {ACME}, {fields}}}]}}"
+    assert update_gates_from_text(Gates.of(["ETH-USD"], {}), text).halted == {ACME, "ETH-USD"}
+
+
+def test_sources_that_do_not_list_a_pair_cannot_replace_those_with_a_halted_rate():
+    sources = ["coinbase", "kraken", "gate", "okx"]
+    spec = parse([ACME], sources=sources, components=[{"name": "USDT-USD", "halted": True}])
+    gated = spec.gates.find_idle(0)
+    for unlisted, expected in (((), None), (sources[:2], Idle("halted", "USDT-USD"))):
+        results = {name: {"USDT-USD": QUOTE, ACME: QUOTE} for name in sources}
+        for name in unlisted:
+            results[name][ACME] = SourceError(Reason.UNLISTED, "no market")
+        outcome = Combination(make_plan(spec), results, is_weighted=False, gated=gated)
+        assert outcome.find_idle(gated).get(ACME) == expected
+        assert outcome.has_price(ACME) == (expected is None)
 
 
 def test_invalid_hours_keep_the_earlier_ones():

@@ -8,9 +8,10 @@ import pytest
 
 from gossip_price.spec.controls import CONTROLS_FILE
 from gossip_price_operator.cluster import kube as k
+from gossip_price_operator.cluster.kube import RefusedError
 from support.kube import faulty_cluster
 from support.kube.checking_cluster import start
-from support.kube.faulty_cluster import NO_SOL
+from support.kube.faulty_cluster import CRASHING, ENOUGH_MEMORY, NO_SOL
 from support.kube.market_cluster import GOOD, NAMESAKE, PAIRS
 
 SOL = "SOL-USD"
@@ -18,6 +19,7 @@ SOL = "SOL-USD"
 CLOSED = {
     "hours": {"zone": "UTC", "open": ["Mon-Sun"], "closed": ["2020-01-01 00:00-2099-01-01 00:00"]}
 }
+INVALID = {"consensus": {"minimumSigners": 9}}
 HALTED = {"halted": True}
 IDLE = pytest.mark.parametrize("gate", [HALTED, CLOSED], ids=["halted", "closed"])
 
@@ -45,7 +47,7 @@ def list_objects(cluster):
 @IDLE
 @pytest.mark.parametrize(
     "more",
-    [{}, {"paused": True, "nodes": {"count": 5}}, {"consensus": {"minimumSigners": 9}}],
+    [{}, {"paused": True, "nodes": {"count": 5}}, INVALID],
     ids=["alone", "paused", "invalid"],
 )
 async def test_setting_applies_and_ends_without_any_other_change(tmp_path, gate, more):
@@ -100,6 +102,27 @@ async def test_idle_pair_ends_no_stop(tmp_path, gate, edit):
         price=GOOD["price"] | {"sources": [{**GOOD["price"]["sources"][0], "aliases": {}}]}
     )
     await cluster.complete()
+
+
+async def test_pair_that_closes_after_a_crash_does_not_hold_the_repair(tmp_path):
+    cluster = await start(tmp_path)
+    cluster.edit(nodes={"image": "node:next", **CRASHING["nodes"]})
+    await cluster.run(6, 40)
+    assert get_reason(cluster, "Stalled") == "RolloutStopped"
+    set_gate(cluster, CLOSED)
+    await cluster.run(2, 40)
+    cluster.edit(ENOUGH_MEMORY)
+    await cluster.complete()
+
+
+@pytest.mark.parametrize(("more", "reason"), [({}, "Refused"), (INVALID, "InvalidSpec")])
+async def test_refused_delivery_hides_no_status(tmp_path, more, reason):
+    cluster = await start(tmp_path)
+    refusal = RefusedError("patch", 403, "403 Forbidden")
+    cluster.server.refuse = lambda _verb, _kind, name: refusal if name == "eth-network" else None
+    set_gate(cluster, HALTED, **more)
+    await cluster.run(2)
+    assert cluster.conditions["Ready"]["reason"] == reason
 
 
 @IDLE

@@ -65,6 +65,12 @@ async def test_stays_live_and_reports_pair_without_price(server: CannedServer) -
     )
 
 
+@pytest.mark.parametrize("feed", ["auto", "live"])
+async def test_stays_live_while_no_pair_is_due(server: CannedServer, feed: str) -> None:
+    prices = await choose_prices(feed, serve_source(server, UNAVAILABLE), PAIRS, {}, idle=PAIRS)
+    assert prices.description == "live, from exchange"
+
+
 async def test_auto_falls_back_to_simulated_prices_with_reason(
     server: CannedServer,
 ) -> None:

@@ -4,7 +4,9 @@ import os
 
 import pytest
 
+from gossip_price.config.settings import SettingsError
 from gossip_price.proofs.types import PRICE_MAX
+from gossip_price.runtime.controls_watch import ControlsWatch
 from support.sources.guarded_member import ACME, ETH, ONE, GuardedMember, make_spec
 
 DOUBLED = make_spec({"scale": 2})
@@ -414,6 +416,14 @@ async def test_unusable_controls_are_logged_once_and_change_nothing(member, capl
     write_controls(member, text)
     assert await member.offer(1) == [1.06]
     assert caplog.messages.count("controls_refused") == 1
+
+
+def test_damaged_controls_prevent_only_the_start_of_a_node_that_they_may_halt(tmp_path):
+    (tmp_path / "controls.json").write_text("")
+    options = {"pricing": "", "max_edit_bp": None}
+    ControlsWatch(tmp_path / "network.json", **options, has_manifest=True)
+    with pytest.raises(SettingsError, match="it may halt a pair"):
+        ControlsWatch(tmp_path / "network.json", **options)
 
 
 async def test_first_start_with_an_older_journal_is_no_edit(member):

@@ -49,7 +49,7 @@ from gossip_price.config.settings import (
 from gossip_price.formats.pair_states import describe_idle, make_idle
 from gossip_price.legacy.documents import find_price_bounds
 from gossip_price.markets.coverage import list_requested_pairs, resolve_derived
-from gossip_price.markets.gates import Gates, Idle
+from gossip_price.markets.gates import Gates, Idle, spread
 from gossip_price.markets.plan import Plan
 from gossip_price.markets.presets import PRESETS
 from gossip_price.markets.price_policy import MAX_DEVIATION_BP, UNBOUNDED, PriceBounds, Weights
@@ -182,7 +182,7 @@ def run(options: argparse.Namespace) -> int:
         comparisons = _cross_check(query, prices, results.responses, outcome)
     unneeded = outcome.unneeded
     unpriced = [one for one in outcome.list_unpriced() if one.pair not in unneeded]
-    idle = make_idle(query.gates, outcome.find_idle(query.gated), query.now_s, query.now_s)
+    idle = make_idle(query.gates, spread(query.gated, outcome.plan), query.now_s, query.now_s)
 
     if options.json:
         print(

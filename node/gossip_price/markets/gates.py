@@ -6,7 +6,7 @@ apply at once, which is safe because they only ever remove a price.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple, Self
 
 from msgspec import Struct
@@ -17,8 +17,6 @@ from gossip_price.markets.plan import Plan
 
 HALTED: Final = "halted"
 CLOSED: Final = "closed"
-#: Each (source name, pair) for which the source has said that it has no market.
-Unlisted = Container[tuple[str, str]]
 
 
 class Idle(NamedTuple):
@@ -78,12 +76,11 @@ def find_with_components(pair: str, own: Mapping[str, Idle], derived: Derived) -
     return _choose([own.get(pair), *components])
 
 
-def spread(
-    own: Mapping[str, Idle], plan: Plan, unlisted: Unlisted = frozenset()
-) -> dict[str, Idle]:
+def spread(own: Mapping[str, Idle], plan: Plan) -> dict[str, Idle]:
     """Return the idle ones among a plan's pairs, components and rates, given `Gates.find_idle`.
 
     A pair takes the state of a component, and that of a rate without which it has too few sources.
+    Only the settings decide that, so that a delisting or a wrong alias never looks like a halt.
     """
     if not own:
         return {}
@@ -91,13 +88,12 @@ def spread(
     def find(pair: str) -> Idle | None:
         causes = [own.get(pair), *map(find, plan.derived.get(pair, ()))]
         if row := plan.prices.get(pair):
-            listing = [name for name in row.origins if (name, pair) not in unlisted]
             stopped = {}
-            for name in listing:
+            for name in row.origins:
                 rate = plan.by_source[name].rates.get(pair)
                 if rate and (idle := find_with_components(rate, own, plan.derived)):
                     stopped[name] = idle
-            if stopped and row.count_quotes(list({*listing} - stopped.keys())) < row.needed:
+            if stopped and row.count_quotes(list(row.origins.keys() - stopped)) < row.needed:
                 causes += stopped.values()
         return _choose(causes)
 

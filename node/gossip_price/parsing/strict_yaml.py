@@ -91,8 +91,12 @@ def list_flagged(text: str, path: Sequence[str], flag: str) -> set[str]:
     for key in path:
         nodes = [value for node in nodes for value in _get_all(node, key)]
     entries = [entry for node in nodes if isinstance(node, SequenceNode) for entry in node.value]
-    flagged = (one for one in entries if "true" in (node.value for node in _get_all(one, flag)))
-    return {_get_text(entry, "name") for entry in flagged} - {""}
+    names = set()
+    for entry in entries:
+        values = (node.value for node in _get_all(entry, flag) if isinstance(node, ScalarNode))
+        if any(value.lower() in ("true", "yes", "on") for value in values):
+            names.add(_get_text(entry, "name"))
+    return names - {""}
 
 
 def _get_all(node: Node, name: str) -> list[Node]:

@@ -15,7 +15,6 @@ from gossip_price.network.document import Document
 from gossip_price.network.pairs import format_pairs
 from gossip_price.network.status_response import StatusIdle
 from gossip_price.ports import Observer
-from gossip_price.pricing.combining import Combination
 from gossip_price.readmodel.price_age import compute_overdue_age_s
 
 log = logging.getLogger(__name__)
@@ -26,15 +25,14 @@ _OF_ONE_PAIR: Final = (DiagnosticKind.NOT_OBSERVED, DiagnosticKind.UNPRICED)
 class GateWatch:
     """Follows the gates that `get_gates` returns.
 
-    `get_inputs` returns the node's latest quotes, or else its plan, or else the inputs with a gate
-    that each pair needs.
+    `get_inputs` returns the node's plan, or else the inputs with a gate that each pair needs.
     """
 
     def __init__(
         self,
         get_gates: Callable[[], Gates],
         *,
-        get_inputs: Callable[[], Combination | Plan | Derived],
+        get_inputs: Callable[[], Plan | Derived],
         get_current: Callable[[], Document],
         wall_s: Callable[[], int],
     ) -> None:
@@ -69,9 +67,7 @@ class GateWatch:
         if self._key != (key := (round_, gates, inputs, document.hash)):
             self._key = key
             own = gates.find_idle(round_)
-            if isinstance(inputs, Combination):
-                self._found = inputs.find_idle(own)
-            elif isinstance(inputs, Plan):
+            if isinstance(inputs, Plan):
                 self._found = spread(own, inputs)
             else:
                 pairs = document.listed_pairs

@@ -218,12 +218,9 @@ class PriceGuard:
 
     def _spread(self, gated: Mapping[str, Idle]) -> dict[str, Idle]:
         """Return the idle ones among the published pairs."""
-        if not gated:
-            return {}
-        unlisted = set().union(*(outcome.find_unlisted() for outcome in self._switch.outcomes))
         idle: dict[str, Idle] = {}
-        for plan in self._plans:
-            found = spread(gated, plan, unlisted)
+        for plan in self._plans if gated else ():
+            found = spread(gated, plan)
             idle |= {pair: found[pair] for pair in plan.pairs if pair in found}
         return idle
 

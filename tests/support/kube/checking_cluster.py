@@ -59,9 +59,6 @@ class _Sources:
     def list_allowed(self, pairs):
         return pairs
 
-    def find_unlisted(self):
-        return set()
-
     def find_answer_age_s(self, _pair):
         return 0
 

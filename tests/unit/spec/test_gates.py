@@ -70,7 +70,7 @@ def test_halt_applies_in_an_invalid_entry(value):
     "fields",
     [
         "halted: false, halted: true",
-        "halted: true, halted: false",
+        "halted: Yes, halted: false",
         "halted: true, jumpDelay: 30:00",
     ],
 )
@@ -79,17 +79,17 @@ def test_file_with_a_repeated_key_or_an_ambiguous_value_halts_but_does_not_resum
     assert update_gates_from_text(Gates.of(["ETH-USD"], {}), text).halted == {ACME, "ETH-USD"}
 
 
-def test_sources_that_do_not_list_a_pair_cannot_replace_those_with_a_halted_rate():
+@pytest.mark.parametrize(("unlisted", "has_price"), [((), True), (("coinbase", "kraken"), False)])
+def test_halted_rate_converts_no_quote_and_excuses_no_delisting(unlisted, has_price):
     sources = ["coinbase", "kraken", "gate", "okx"]
     spec = parse([ACME], sources=sources, components=[{"name": "USDT-USD", "halted": True}])
+    results = {name: {"USDT-USD": QUOTE, ACME: QUOTE} for name in sources}
+    for name in unlisted:
+        results[name][ACME] = SourceError(Reason.UNLISTED, "no market")
     gated = spec.gates.find_idle(0)
-    for unlisted, expected in (((), None), (sources[:2], Idle("halted", "USDT-USD"))):
-        results = {name: {"USDT-USD": QUOTE, ACME: QUOTE} for name in sources}
-        for name in unlisted:
-            results[name][ACME] = SourceError(Reason.UNLISTED, "no market")
-        outcome = Combination(make_plan(spec), results, is_weighted=False, gated=gated)
-        assert outcome.find_idle(gated).get(ACME) == expected
-        assert outcome.has_price(ACME) == (expected is None)
+    outcome = Combination(make_plan(spec), results, is_weighted=False, gated=gated)
+    assert outcome.has_price(ACME) == has_price
+    assert ACME not in outcome.unneeded
 
 
 def test_invalid_hours_keep_the_earlier_ones():

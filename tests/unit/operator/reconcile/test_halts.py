@@ -104,11 +104,16 @@ async def test_idle_pair_ends_no_stop(tmp_path, gate, edit):
     await cluster.complete()
 
 
-async def test_pair_that_closes_after_a_crash_does_not_hold_the_repair(tmp_path):
+@pytest.mark.parametrize("runs_briefly", [False, True])
+async def test_pair_that_closes_after_a_crash_does_not_hold_the_repair(tmp_path, runs_briefly):
     cluster = await start(tmp_path)
     cluster.edit(nodes={"image": "node:next", **CRASHING["nodes"]})
     await cluster.run(6, 40)
     assert get_reason(cluster, "Stalled") == "RolloutStopped"
+    if runs_briefly:
+        cluster.crash_restarts[0] = cluster.now_s
+        await cluster.run(2)
+        cluster.crash_restarts.clear()
     set_gate(cluster, CLOSED)
     await cluster.run(2, 40)
     cluster.edit(ENOUGH_MEMORY)

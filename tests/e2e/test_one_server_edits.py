@@ -53,7 +53,7 @@ def test_doubled_price_never_reaches_the_feed_and_an_accepted_correction_does(tm
         _, first = server.read_feed()
 
         edit(server, 2)
-        server.wait_for_status("withholds a price", "revert the edit")
+        server.wait_for_status("ETH-USD is withheld", "revert the edit")
         server.run("./manage rotate")
         wait_for_rounds(server)
         check_output(STEPS, HEADING, server.run(read_step(HEADING)), "too far from the last proven")

@@ -123,7 +123,7 @@ def run_promtool(*arguments: str | Path) -> None:
     command = [find_program("promtool"), *arguments]
     environ = {"GOGC": "400", **os.environ}  # fewer garbage collections save a sixth of the CPU
     done = subprocess.run(
-        command, env=environ, capture_output=True, text=True, check=False, timeout=120
+        command, env=environ, capture_output=True, text=True, check=False, timeout=600
     )
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -48,7 +48,9 @@ class GateWatch:
         # A market may have opened just before the node started.
         document = get_current()
         now_s = wall_s()
-        for time_s in range(now_s - _get_allowance_s(document), now_s, max(document.interval, 60)):
+        for time_s in range(
+            now_s - _get_overdue_age_s(document), now_s, max(document.interval, 60)
+        ):
             self._follow(time_s)
         for pair in self._idle:
             self._described[pair].since = now_s  # an earlier price may be this node's own
@@ -58,7 +60,7 @@ class GateWatch:
         return self._get_gates().find_idle(round_)
 
     def find(self, round_: int) -> Mapping[str, Idle]:
-        """Return those too that cannot have a price without them."""
+        """Return all idle pairs of a round, including those that need an idle component or rate."""
         gates = self._get_gates()
         if not (gates.halted or gates.schedules):
             return {}
@@ -110,7 +112,7 @@ class GateWatch:
         described = {}
         for pair, before in self._described.items():
             if pair not in idle and before.state != "returning":
-                due_s = now_s + _get_allowance_s(document)
+                due_s = now_s + _get_overdue_age_s(document)
                 described[pair] = StatusIdle(
                     state="returning", cause=before.cause, since=now_s, until=due_s
                 )
@@ -134,7 +136,7 @@ class GateWatch:
         return described
 
 
-def _get_allowance_s(document: Document) -> int:
+def _get_overdue_age_s(document: Document) -> int:
     return compute_overdue_age_s(document.interval, document.settle)
 
 

@@ -4,7 +4,7 @@ from decimal import Decimal
 
 import pytest
 
-from gossip_price.markets.gates import Gates, Idle
+from gossip_price.markets.gates import Gates, Idle, find_with_components
 from gossip_price.markets.hours import Hours
 from gossip_price.pricing.combining import Combination
 from gossip_price.pricing.quotes import Quote, SourceError
@@ -114,6 +114,20 @@ def test_hours_must_last_four_rounds():
 def test_settings_reach_no_variable_so_they_restart_nothing():
     gated = parse([{"name": ACME, "halted": True, "hours": WEEKDAYS}])
     assert make_variables(gated, PRICING) == make_variables(parse([ACME]), PRICING)
+
+
+def test_read_replica_finds_the_same_idle_pairs_without_the_sources():
+    spec = parse(
+        [{"name": ACME, "sources": ["gate"]}, "BTC-USD", "ACME-BTC"],
+        sources=["coinbase", "kraken", "bitstamp", "gate"],
+        derived={"ACME-BTC": [ACME, "BTC-USD"]},
+        components=[{"name": "USDT-USD", "halted": True}],
+    )
+    needs = spec.gates.list_needs(make_plan(spec))
+    own = spec.gates.find_idle(0)
+    found = {pair: find_with_components(pair, own, needs) for pair in spec.listed_pairs}
+    assert found == {pair: find_idle_pairs(spec, 0).get(pair) for pair in spec.listed_pairs}
+    assert found["ACME-BTC"] == Idle("halted", "USDT-USD")
 
 
 def test_halted_rate_stops_only_the_pairs_that_have_too_few_other_sources():

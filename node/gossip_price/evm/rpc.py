@@ -31,12 +31,13 @@ Block = int | str
 
 
 class Head(NamedTuple):
-    """The latest block. `base_fee` is in wei, and None on a chain without EIP-1559."""
+    """A block, usually the latest. `base_fee` is in wei, and None on a chain without EIP-1559."""
 
     number: int
     time: int
     gas_limit: int
     base_fee: int | None
+    hash: str = ""
 
 
 @dataclass(frozen=True)
@@ -100,6 +101,10 @@ class Rpc:
         return self._request(
             method, _parse_head, "latest", False, is_behind=lambda head: head.number < seen
         )
+
+    def read_block(self, number: int) -> Head:
+        """Return a mined block."""
+        return self._request("eth_getBlockByNumber", _parse_head, hex(number), False)
 
     def read_balance(self, address: str, block: Block) -> int:
         """Return an account's balance in wei."""
@@ -274,7 +279,8 @@ def _parse_transaction(transaction: Any) -> BlockTransaction:
 
 def _parse_head(block: Any) -> Head:
     number, time_s, gas = (_parse_number(block[n]) for n in ("number", "timestamp", "gasLimit"))
-    return Head(number, time_s, gas, _parse_optional(block.get("baseFeePerGas")))
+    base_fee = _parse_optional(block.get("baseFeePerGas"))
+    return Head(number, time_s, gas, base_fee, str(block.get("hash", "")).lower())
 
 
 def _parse_receipt(receipt: Any) -> Receipt | None:

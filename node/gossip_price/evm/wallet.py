@@ -133,6 +133,16 @@ class Wallet:
         self._chain_id = self.seen_chain_id
         return self._chain_id
 
+    def forget_endpoint(self) -> None:
+        """Forget what the previous endpoint has shown. The pending transaction and its age stay."""
+        self._is_legacy = False
+        self._echo = TipEcho()
+        self._market = None
+        self._market_requested_at = float("-inf")
+        self._interrupted = {}
+        if self.sent is not None:
+            self.sent.rebroadcast_at = self._mono_s()
+
     def read_balance(self, head: Head | None = None) -> int:
         """Query the account's balance in wei."""
         return self._rpc.read_balance(self.address, head.number if head else "latest")
@@ -226,8 +236,11 @@ class Wallet:
                 sent.patience_s = max(before.patience_s, STUCK_S) * _HALTED_FACTOR
         return sent
 
-    def rebroadcast(self) -> None:
-        """Broadcast the pending transaction again, unless that was done recently."""
+    def rebroadcast(self) -> RpcError | None:
+        """Broadcast the pending transaction again, unless that was done recently.
+
+        Return the error if the endpoint neither accepted nor rejected it.
+        """
         sent = self.sent
         now = self._mono_s()
         if sent is not None and sent.used_at is None and now >= sent.rebroadcast_at:
@@ -236,8 +249,9 @@ class Wallet:
                 self._rpc.send(sent.raw)
             except RpcError as error:  # usually the pool has it; the replacement reports the rest
                 if error.cause in TRANSIENT:
-                    return
+                    return error
             sent.send_error = ""
+        return None
 
     def find_mined(self, head: Head | None = None) -> MinedTransaction | None:
         """Return the outcome of the pending transaction once it is mined, and stop tracking it.

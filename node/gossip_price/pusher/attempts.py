@@ -77,6 +77,10 @@ class Attempts:
                 self._holds.pop((subject, is_paid), None)
         self.yield_s = 0
 
+    def forget_unpaid(self) -> None:
+        """Forget the failures that cost no fee, which another endpoint may not repeat."""
+        self._holds = {(name, paid): hold for (name, paid), hold in self._holds.items() if paid}
+
     def forget_from(self, nonce: int) -> None:
         """Forget the deliveries from `nonce` on, which a reorganisation has undone."""
         self.deliveries = {name: one for name, one in self.deliveries.items() if one.nonce < nonce}

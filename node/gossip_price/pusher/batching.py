@@ -92,6 +92,10 @@ class Batcher:
         """
         self._shrink(size, until=math.inf)
 
+    def forget_size(self) -> None:
+        """Stop limiting the size of batches."""
+        self._shrunk_until = float("-inf")
+
     def end_search(self) -> None:
         """Stop searching for a batch size, because a transaction was accepted or none is due."""
         if self._shrunk_until == math.inf:
@@ -202,6 +206,8 @@ class Batcher:
             fix = "the chain's clock is over an hour behind, or the RPC endpoint is still syncing"
         elif error.contract_error == "NothingNewer":
             fix = "another pusher was faster, or the RPC endpoint serves stale state"
+        if error.cause not in (Cause.REVERTED, Cause.INSUFFICIENT_FUNDS):
+            status.endpoint_failure = str(error)
         detail = f"cannot submit {list_names(steps)}: {error}; {fix}"
         self._attempts.fail(steps, reason, detail, self._mono_s())
         status.add(reason, detail)

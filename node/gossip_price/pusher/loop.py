@@ -22,6 +22,8 @@ _FIRST_DELAY_S: Final = 0.1
 _PENDING_DELAY_MAX_S: Final = 2
 _BACKOFF_MAX_S: Final = 30
 _RETRY_AFTER_MAX_S: Final = 300
+#: The longest delay with spare endpoints, because only a poll finds that one of them has recovered.
+_SPARES_BACKOFF_MAX_S: Final = 10
 
 
 class PushLoop:
@@ -68,7 +70,8 @@ class PushLoop:
         sent = self.pusher.wallet.sent
         if error is not None:
             self._backoff_s = min(max(2 * self._backoff_s, 5 * _FIRST_DELAY_S), _BACKOFF_MAX_S)
-            return max(self._backoff_s, min(error.retry_after_s, _RETRY_AFTER_MAX_S)), False
+            delay_s = max(self._backoff_s, min(error.retry_after_s, _RETRY_AFTER_MAX_S))
+            return min(delay_s, _SPARES_BACKOFF_MAX_S) if self.pusher.has_spares else delay_s, False
         self._backoff_s = 0
         if sent is None:
             is_troubled = bool(self.pusher.status.problems)

@@ -52,6 +52,8 @@ class Sender:
         self._pause_s = 0
         self._paused_until = float("-inf")
         self._is_limit_raised = False
+        #: The pending transaction, if it was worth broadcasting when that was last checked.
+        self._wanted: PendingTransaction | None = None
         #: Gas used by the last successful transaction.
         self.gas = UPDATE_GAS
         #: Finished transactions by outcome, and their cost in wei.
@@ -71,6 +73,18 @@ class Sender:
         """Why the pool refused the last transaction at every fee up to its limit, if it did."""
         reason, detail = self._rejection
         return detail if reason == "fee_limit" else ""
+
+    def find_waiting(self, least_s: float) -> bytes | None:
+        """Return a signed transaction that is still wanted after waiting for `least_s`, if any."""
+        sent = self._wallet.sent
+        if sent is None or sent is not self._wanted or self._mono_s() - sent.sent_at < least_s:
+            return None
+        return sent.raw
+
+    def forget_endpoint(self) -> None:
+        """Forget the previous endpoint's rejections."""
+        self._end_pause()
+        self._attempts.forget_unpaid()
 
     def collect(self, head: Head) -> None:
         """Record the pending transaction's outcome if it was mined by `head`. Raises RpcError."""
@@ -142,6 +156,7 @@ class Sender:
             if receipt is None or not receipt.succeeded:
                 self._attempts.forget_from(oldest.nonce)
                 return {}
+            status.endpoint_failure = "it shows the state before a mined transaction"
             status.add(
                 "rpc_stale",
                 f"transaction 0x{oldest.transaction.hex()} was mined, but the RPC endpoint still"
@@ -156,6 +171,7 @@ class Sender:
 
         A large move waits for neither a transaction nor a pause that the normal limit has caused.
         """
+        self._wanted = None
         if not due:
             self._waiting_since = None
             self._batcher.end_search()
@@ -163,9 +179,11 @@ class Sender:
         sent = self._wallet.sent
         if sent is not None:
             self._check_stuck(sent, status, limits, balance)
+            if sent.used_at is None and self._is_still_wanted(sent, due):
+                self._wanted = sent
             if not self._is_replacement_due(sent, due, limits):
-                if self._is_still_wanted(sent, due):
-                    self._wallet.rebroadcast()
+                if self._wanted is not None and (error := self._wallet.rebroadcast()):
+                    status.endpoint_failure = str(error)
                 return False
         is_lifted = limits.is_large_move and self.fee_rejection and not self._is_limit_raised
         if self._mono_s() < self._paused_until and not is_lifted:
@@ -204,7 +222,10 @@ class Sender:
                 self.last_cost = None
             if len(call.steps) > 1:
                 self._batcher.note_unaffordable(len(call.steps))
-            reason = "rejected" if error.cause is Cause.FEE_CAP else "insufficient_funds"
+            reason = "insufficient_funds"
+            if error.cause is Cause.FEE_CAP:
+                reason = "rejected"
+                status.endpoint_failure = "its fee cap is too low for a transaction"
             self._pause(reason, str(error), status)
         except FeeLimitError as error:
             self._pause("fee_limit", str(error), status, _PAUSE_S[1] // 2)
@@ -219,6 +240,8 @@ class Sender:
             self._calls[sent.hash] = call
             if self._waiting_since is None:
                 self._waiting_since = self._mono_s()
+            if sent.send_error:
+                status.endpoint_failure = sent.send_error
             log.info("sent", extra={"transaction": sent.hash, "why": call.why})
 
     def check_acknowledged(self, status: Status) -> None:
@@ -294,6 +317,8 @@ class Sender:
         detail = f"the transaction was rejected ({error}); {fix}"
         if error.cause is Cause.REVERTED:  # sequencers and private relays simulate the call
             self._attempts.fail(call.steps, "rejected", detail, self._mono_s())
+        else:
+            status.endpoint_failure = str(error)
         self._pause("rejected", detail, status)
 
     def _pause(self, reason: str, detail: str, status: Status, least_s: int = _PAUSE_S[0]) -> None:

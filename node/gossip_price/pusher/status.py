@@ -38,6 +38,7 @@ PROBLEMS: Final = {
 WARNINGS: Final = {
     "contract_outdated": "contract_outdated",
     "node_failing": "node_failing",
+    "rpc_failing": "rpc_failing",
     "unproven": "unproven",
     "never_pushed": "",
     "chain_ahead": "chain_ahead",
@@ -67,6 +68,8 @@ class Status:
 
     problems: dict[str, str] = field(default_factory=dict)
     warnings: dict[str, str] = field(default_factory=dict)
+    #: How the RPC endpoint failed in this very poll, if a spare might do better.
+    endpoint_failure: str = ""
 
     def add(self, reason: str, detail: str) -> None:
         """Record a problem or a warning, unless its reason is already recorded."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import math
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
@@ -15,6 +16,7 @@ from support.evm.evm_rpc import GWEI, RpcError, decode_transaction
 from support.evm.model_contract import ModelContract
 
 CONTRACT = "0x" + "c0" * 20
+_BLOCK_IDS = itertools.count()
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,7 @@ class Block:
     contract: ModelContract
     nonces: dict[str, int]
     mined: list[tuple[Transaction, dict[str, Any]]] = field(default_factory=list)
+    hash: str = field(default_factory=lambda: f"0x{next(_BLOCK_IDS):064x}")
 
 
 class ModelChain:
@@ -72,6 +75,8 @@ class ModelChain:
         self.overrides: dict[str, Callable[..., Any]] = {}
         self.requests: list[str] = []
         self.received: list[Transaction] = []
+        #: The pending transactions that another one has displaced.
+        self.replaced: list[Transaction] = []
 
     @property
     def contract(self) -> ModelContract:
@@ -167,6 +172,7 @@ class ModelChain:
         number = self._find(tag)
         return {
             "number": hex(number),
+            "hash": self.blocks[number].hash,
             "timestamp": hex(self.blocks[number].time),
             "gasLimit": hex(self.gas_limit),
             "extraData": "0x" + "ab" * 97,
@@ -239,6 +245,8 @@ class ModelChain:
         for message, is_broken in rules.items():
             if is_broken:
                 raise RpcError(message)
+        if old:
+            self.replaced.append(old)
         self.pool[one.sender, one.nonce] = one
         if self.auto_mine:
             self.mine()

@@ -9,6 +9,7 @@ from typing import Any
 import httpx
 
 from gossip_price.evm.calldata import encode_update
+from gossip_price.evm.rpc import Provider
 from gossip_price.evm.state import Answer
 from gossip_price.evm.wallet import Wallet
 from gossip_price.formats.price_json import make_price
@@ -74,14 +75,14 @@ class PushWorld:
         contract: str = CONTRACT,
         chain_id: int | None = None,
         fee_max: int = FEE_MAX,
+        provider: Provider | None = None,
         **policy: Any,
     ) -> Pusher:
         """Return a new pusher with the wallet `number`."""
-        wallet = Wallet(
-            self.chain, number.to_bytes(32), fee_max, lambda: self.now, chain_id=chain_id
-        )
+        provider = provider or self.chain
+        wallet = Wallet(provider, number.to_bytes(32), fee_max, lambda: self.now, chain_id=chain_id)
         pusher = Pusher(
-            self.chain,
+            provider,
             contract,
             wallet,
             UpdatePolicy(**{"deviation_bp": 50, "heartbeat_s": 600, **policy}),

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 import re
+from collections.abc import Sequence
+from contextlib import ExitStack, closing
 from decimal import Decimal, DecimalException
 from functools import partial
 from pathlib import Path
@@ -18,11 +20,12 @@ from gossip_price.cli.signer_option import SIGNER_FORMS, parse_signer, parse_sig
 from gossip_price.evm.fees import GWEI, FeeLimitError
 from gossip_price.evm.provider import BoundedProvider
 from gossip_price.evm.record import Record, read_record
-from gossip_price.evm.rpc import normalize_address
+from gossip_price.evm.rpc import Provider, normalize_address
 from gossip_price.evm.signing import TransactionSigner
-from gossip_price.evm.wallet import NonceTakenError, Wallet, WrongChainError
+from gossip_price.evm.wallet import NonceTakenError, WrongChainError
 from gossip_price.network.keys import KeyFormatError, parse_secret
 from gossip_price.parsing.redaction import redact_url
+from gossip_price.parsing.rpc_urls import ENDPOINTS_MAX, list_rpc_urls, name_endpoint
 from gossip_price.ports import SignerError
 from gossip_price.pusher.status import ProblemError
 from gossip_price.system.user_files import UserFileError, read_secret
@@ -43,14 +46,20 @@ REMOTE_ERRORS: Final = (
 
 
 def add_chain(parser: argparse.ArgumentParser) -> None:
-    """Add the options for the chain's RPC endpoint."""
+    """Add the options for the chain's RPC endpoints."""
     chain = parser.add_mutually_exclusive_group(required=True)
-    chain.add_argument("--chain", metavar="URL", help="JSON-RPC URL of the chain")
+    chain.add_argument(
+        "--chain",
+        action="append",
+        metavar="URL",
+        help="JSON-RPC URL of the chain; the first is preferred, and the others are spares"
+        f" (repeatable, up to {ENDPOINTS_MAX} URLs)",
+    )
     chain.add_argument(
         "--chain-file",
         type=Path,
         metavar="FILE",
-        help="file that contains the JSON-RPC URL; use it instead of --chain to keep an API key out"
+        help="file with one JSON-RPC URL per line; use it instead of --chain to keep an API key out"
         " of the process list",
     )
     parser.add_argument(
@@ -94,41 +103,36 @@ def add_wallet(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def open_chain(options: argparse.Namespace) -> BoundedProvider:
-    """Create the chain client, and set `options.chain` from --chain-file.
-
-    Raises OSError or ValueError.
-    """
-    option = "--chain" if options.chain_file is None else "--chain-file"
+def open_providers(options: argparse.Namespace, stack: ExitStack) -> list[BoundedProvider]:
+    """Create a client for each RPC URL, which `stack` closes. Raises OSError or ValueError."""
+    option = "--chain"
+    lines = options.chain
     if options.chain_file is not None:
-        options.chain = _read_option(option, options.chain_file)
+        option = "--chain-file"
+        lines = _read_option(option, options.chain_file).split("\n")
     try:
-        return BoundedProvider(options.chain.strip())
+        urls = list_rpc_urls(lines)
     except ValueError as error:
         raise ValueError(f"{option}: {error}") from None
-
-
-def open_wallet(options: argparse.Namespace) -> tuple[BoundedProvider, Wallet]:
-    """Call `open_chain`, and create the wallet. Also raises KeyFormatError or SignerError."""
-    chain = open_chain(options)
-    try:
-        signer = _open_signer(options)
-    except BaseException:
-        chain.close()
-        raise
-    return chain, Wallet(chain, signer, options.fee_max, chain_id=options.chain_id)
-
-
-def close_wallet(chain: BoundedProvider, wallet: Wallet) -> None:
-    """Close the connections that `open_wallet` opened."""
-    wallet.signer.close()
-    chain.close()
+    providers = []
+    for index, url in enumerate(urls):
+        try:
+            providers.append(stack.enter_context(closing(BoundedProvider(url))))
+        except ValueError as error:
+            place = f"{option}: {name_endpoint(index)}" if len(urls) > 1 else option
+            raise ValueError(f"{place}: {error}") from None
+    return providers
 
 
 def choose_exit_code(error: Exception) -> int:
     """Return the exit code for an error at startup. Only an unavailable signer may recover."""
     is_transient = isinstance(error, SignerError) and not isinstance(error, SignerSetupError)
     return FAILED if is_transient else USAGE_ERROR
+
+
+def open_signer(options: argparse.Namespace, stack: ExitStack) -> TransactionSigner:
+    """Open the wallet's key until `stack` ends. Raises OSError, KeyFormatError or SignerError."""
+    return stack.enter_context(closing(_open_signer(options)))
 
 
 def _open_signer(options: argparse.Namespace) -> TransactionSigner:
@@ -212,9 +216,9 @@ def check_nodes(nodes: list[str]) -> None:
             raise ValueError(f"--url: {error}") from None
 
 
-def format_error(error: Exception, chain: str) -> str:
-    """Format an error for the user, redacting any credentials from the RPC URL `chain`."""
-    message = redact_url(str(error), chain)
+def format_error(error: Exception, providers: Sequence[Provider]) -> str:
+    """Format an error for the user, redacting any credentials from the URLs of `providers`."""
+    message = redact_url(str(error), *(provider.url for provider in providers))
     is_expected = isinstance(error, (ProblemError, *REMOTE_ERRORS))
     return message if is_expected and message else f"{type(error).__name__}: {message}"
 

@@ -7,7 +7,7 @@ import asyncio
 import sys
 import time
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import closing
+from contextlib import ExitStack
 from functools import partial
 from typing import Annotated, Final
 
@@ -26,9 +26,10 @@ from gossip_price.cli.chain_options import (
     add_nodes,
     check_contract,
     check_nodes,
-    open_chain,
+    open_providers,
     use_record,
 )
+from gossip_price.cli.endpoint_choice import choose_provider
 from gossip_price.cli.verify.result import UncheckableError
 from gossip_price.cli.verify.trust import (
     add_trust_options,
@@ -85,8 +86,9 @@ def run(options: argparse.Namespace) -> int:
         check_contract(options.contract)
         check_nodes(options.nodes)
         chain, served, files = _read_network(options)
-        with closing(open_chain(options)) as provider:
-            rpc = Rpc(provider)
+        with ExitStack() as stack:
+            providers = open_providers(options, stack)
+            rpc = Rpc(choose_provider(providers, options.chain_id, "check-deployment"))
             if options.chain_id not in (None, chain_id := rpc.read_chain_id()):
                 raise ValueError(
                     f"--chain: the endpoint serves chain {chain_id}, not {options.chain_id};"

@@ -6,7 +6,7 @@ import argparse
 import json
 import sys
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Final
 
@@ -19,9 +19,9 @@ from gossip_price.cli.chain_options import (
     add_nodes,
     add_wallet,
     choose_exit_code,
-    close_wallet,
     format_error,
-    open_wallet,
+    open_providers,
+    open_signer,
 )
 from gossip_price.cli.deploy_checks import (
     DecimalsError,
@@ -33,6 +33,7 @@ from gossip_price.cli.deploy_checks import (
     warn,
 )
 from gossip_price.cli.deploy_plan import Plan, make_plan, parse_feed
+from gossip_price.cli.endpoint_choice import choose_provider
 from gossip_price.cli.output_file import open_output
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.evm.bidding import UnaffordableError
@@ -137,6 +138,11 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Deploy a PriceNetwork unless one is given, then the feeds, and return the exit code."""
+    with ExitStack() as stack:
+        return _run(options, stack)
+
+
+def _run(options: argparse.Namespace, stack: ExitStack) -> int:
     try:
         chain = EpochChain(read_network(options.network).epochs)
         # Trust the active epoch rather than the newest: a future epoch has no prices yet, and the
@@ -144,7 +150,8 @@ def run(options: argparse.Namespace) -> int:
         ahead = chain.list_ahead(int(time.time()))
         recorded = check_options(options)
         plan = make_plan(options, ahead, recorded)
-        provider, wallet = open_wallet(options)
+        providers = open_providers(options, stack)
+        signer = open_signer(options, stack)
     except (OSError, DocumentError, KeyFormatError, ValueError, SignerError) as error:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return choose_exit_code(error)
@@ -164,6 +171,8 @@ def run(options: argparse.Namespace) -> int:
         for warning in (*plan.warnings, *intervals):
             warn(warning)
         is_confirmed = check_with_nodes(options.nodes, plan, document)
+        provider = choose_provider(providers, options.chain_id, "deploy")
+        wallet = Wallet(provider, signer, options.fee_max, chain_id=options.chain_id)
         chain_id = wallet.check_chain()
         check_recorded(Rpc(provider), recorded)
         if options.contract is not None:
@@ -187,12 +196,10 @@ def run(options: argparse.Namespace) -> int:
         print(f"gossip-price deploy: {error}", file=sys.stderr)
         return FAILED
     except (ProblemError, *REMOTE_ERRORS) as error:
-        print(f"gossip-price deploy: {format_error(error, options.chain)}", file=sys.stderr)
+        print(f"gossip-price deploy: {format_error(error, providers)}", file=sys.stderr)
         if network:
             _describe_retry(options, network)
         return FAILED
-    finally:
-        close_wallet(provider, wallet)
     if options.contract is None or plan.feeds or plan.pulled:
         print(f"to verify the source on a block explorer, upload {SOLC_INPUT}", file=sys.stderr)
     else:

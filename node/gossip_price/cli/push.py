@@ -5,11 +5,12 @@ from __future__ import annotations
 import argparse
 import logging
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from functools import partial
 from typing import Any, Final
 
+from gossip_price.adapters.rpc_errors import RpcError
 from gossip_price.cli.chain_options import (
     FAILED,
     SUCCESS,
@@ -20,15 +21,19 @@ from gossip_price.cli.chain_options import (
     check_contract,
     check_nodes,
     choose_exit_code,
-    close_wallet,
-    open_wallet,
+    open_providers,
+    open_signer,
     parse_gwei,
     parse_integer,
     use_record,
 )
+from gossip_price.cli.endpoint_choice import choose_provider
 from gossip_price.cli.parsers import parse_duration_option
 from gossip_price.cli.shared_options import DEFAULT_URL, add_pairs_option, parse_pairs
+from gossip_price.evm.endpoints import Endpoints
 from gossip_price.evm.fees import ETHER, GWEI
+from gossip_price.evm.rpc import Provider
+from gossip_price.evm.wallet import Wallet
 from gossip_price.network.keys import KeyFormatError
 from gossip_price.parsing.percentages import parse_percentage
 from gossip_price.parsing.redaction import redact_url
@@ -172,11 +177,16 @@ def run(options: argparse.Namespace) -> int:
             check_contract(options.contract)
             check_nodes(nodes)
             policy = _make_policy(options)
-            chain, wallet = open_wallet(options)
+            providers = open_providers(options, stack)
+            signer = open_signer(options, stack)
+            chain = _make_chain(providers, options)
+        except RpcError as error:
+            print(f"gossip-price push: rpc_unavailable: {error}", file=sys.stderr)
+            return FAILED
         except (OSError, KeyFormatError, ValueError, SignerError) as error:
             print(f"gossip-price push: {error}", file=sys.stderr)
             return choose_exit_code(error)
-        stack.callback(close_wallet, chain, wallet)
+        wallet = Wallet(chain, signer, options.fee_max, chain_id=options.chain_id)
         pusher = Pusher(
             chain,
             options.contract,
@@ -189,7 +199,8 @@ def run(options: argparse.Namespace) -> int:
         stack.callback(pusher.close)
         if options.dry_run:
             return _dry_run(pusher)
-        loop = PushLoop(pusher, options.every, lambda text: redact_url(text, options.chain, *nodes))
+        urls = [provider.url for provider in providers]
+        loop = PushLoop(pusher, options.every, lambda text: redact_url(text, *urls, *nodes))
         try:
             if options.metrics is not None:
                 stack.enter_context(serve_status(loop, options.metrics))
@@ -202,6 +213,20 @@ def run(options: argparse.Namespace) -> int:
             log.info("pushing", extra={"contract": contract, "wallet": wallet.address})
             loop.run()
     return SUCCESS
+
+
+def _make_chain(providers: Sequence[Provider], options: argparse.Namespace) -> Provider:
+    """Raise ValueError if the chain ID is needed, and RpcError if a dry run finds no endpoint."""
+    if len(providers) == 1:
+        return providers[0]
+    if options.chain_id is None:
+        raise ValueError(
+            "--chain-id: required with several RPC URLs, so that no spare can lead to another"
+            " chain; pass it or --record"
+        )
+    if options.dry_run:
+        return choose_provider(providers, options.chain_id, "push")
+    return Endpoints(providers, options.chain_id)
 
 
 def _make_policy(options: argparse.Namespace) -> UpdatePolicy:

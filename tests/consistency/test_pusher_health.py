@@ -5,8 +5,10 @@ The chain and the nodes are imitations. The pusher, its server, the rules and pr
 
 from __future__ import annotations
 
+import copy
 import json
 import math
+import operator
 import random
 import socket
 from contextlib import closing
@@ -15,6 +17,7 @@ import httpx
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from gossip_price.evm.endpoints import Endpoints
 from gossip_price.pusher.loop import PushLoop
 from gossip_price.pusher.server import serve_status
 from support.evm.push_world import FEE_MAX, PushWorld
@@ -29,6 +32,7 @@ ALERTS = {
     "old_price": "ContractOld",
     "pair_removed": "ContractFrozen",
     "contract_outdated": "ContractOutdated",
+    "rpc_failing": "PusherEndpointFailing",
     "no_prices": "PusherWithoutPrices",
     "nodes_unavailable": "PusherWithoutPrices",
     "stale_prices": "PusherWithoutPrices",
@@ -49,8 +53,13 @@ def remove_pair(world, pusher):
     world.run(pusher, 4, 1)
 
 
-def start(world, **policy):
+def start(world, *, spare_chain_id=None, **policy):
     world.prove(3000)
+    if spare_chain_id is not None:
+        spare = copy.copy(world.chain)
+        spare.chain_id = spare_chain_id
+        clocks = {"mono_s": lambda: world.now, "wall_s": lambda: world.now}
+        policy["provider"] = Endpoints([world.chain, spare], 1337, start=operator.call, **clocks)
     pusher = world.start(**policy)
     world.run(pusher, 3, 1)
     return PushLoop(pusher, 5, str, lambda: world.now)
@@ -94,7 +103,11 @@ def test_generated_states_fail_the_url_for_the_reasons_of_their_alerts(client, t
     for seed in range(40):
         rng = random.Random(seed)  # noqa: S311  # seeded
         with closing(PushWorld((OTHER, PAIR), version=rng.choice((1, 2, 3, 3, 3)))) as world:
-            loop = start(world, pair_heartbeats_s=HEARTBEATS[seed % len(HEARTBEATS)])
+            loop = start(
+                world,
+                spare_chain_id={0: 1337, 1: 1}.get(seed % 7),
+                pair_heartbeats_s=HEARTBEATS[seed % len(HEARTBEATS)],
+            )
             disturb(world, loop.pusher, rng)
             with serve_status(loop, 0) as port:
                 response = client.get(f"http://127.0.0.1:{port}/readyz?alerts")

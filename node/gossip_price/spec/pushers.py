@@ -180,10 +180,11 @@ class PusherPart(PodPart):
     chain_id: Annotated[StrictInt, Field(ge=1, le=CHAIN_ID_MAX)] | None = Field(
         default=None,
         description="ID of the chain. If set, the pusher sends nothing to an endpoint of another"
-        " chain. Required for pushers that share a wallet.",
+        " chain. Required for pushers that share a wallet or have several RPC URLs.",
     )
     rpc_url_secret: _Reference = Field(
-        description="Secret key that contains the chain's JSON-RPC URL (`http` or `https`)."
+        description="Secret key that contains the chain's JSON-RPC URL (`http` or `https`), or up"
+        " to four URLs, one per line. The first is preferred, and the others are spares."
     )
     wallet_secret: _Reference | None = Field(
         default=None,

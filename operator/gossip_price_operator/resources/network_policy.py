@@ -123,7 +123,7 @@ def make_pusher_policy(inputs: Inputs, part: PusherPart, access: PusherAccess) -
         ingress=[_make_http_ingress()],
         egress=[
             {"to": [nodes], "ports": [_port(HTTP_PORT)]},
-            *_allow(inputs, [Endpoint(access.rpc_port, access.rpc_namespace)]),
+            *_allow(inputs, access.endpoints),
             *_allow_signers(inputs, [part.signer_uri]),
             *map(dict, part.extra_egress),
         ],

@@ -4963,6 +4963,20 @@ spec:
         description: Run gossip-price status. If the network is healthy, check the pusher's connection
           to it.
         runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePusherWithoutPrices.md
+    - alert: GossipPricePusherEndpointFailing
+      expr: max by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_warning{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base",reason="rpc_failing"})
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePusherEndpointFailing",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) gossip_price_push_problem{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"}
+        == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePusherEndpointFailing",alertstate="firing"})
+        and on (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) ALERTS{network_job="prices/treasury-nodes",alertname="GossipPricePusherAbsent"}
+      for: 10m
+      labels:
+        severity: warning
+        network_job: prices/treasury-nodes
+      annotations:
+        summary: One of the pusher's RPC endpoints is failing.
+        description: The pusher's /status route and its log name the endpoint. Repair or replace it.
+        runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/runbooks/GossipPricePusherEndpointFailing.md
     - alert: GossipPriceContractOutdated
       expr: min by (namespace, app_kubernetes_io_instance, gossip_price_io_pusher) (gossip_price_push_contract_version{namespace="prices",app_kubernetes_io_instance="treasury",app_kubernetes_io_component="pusher",gossip_price_io_pusher=~"base"})
         == 1 or NaN * max without (alertname, alertstate, severity, network_job) (ALERTS{network_job="prices/treasury-nodes",alertname="GossipPriceContractOutdated",alertstate="firing"})

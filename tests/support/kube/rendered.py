@@ -11,6 +11,7 @@ import yaml
 
 from gossip_price.spec.parse import load_yaml
 from gossip_price_operator.model.database_roles import ROLES
+from gossip_price_operator.model.endpoints import Endpoint
 from gossip_price_operator.model.values import (
     READER_KEY,
     Capabilities,
@@ -41,7 +42,7 @@ from support.kube.operator_cases import (
 
 EXAMPLES: Final = Path(__file__).parents[3] / "examples"
 PARTNER: Final = "16Uiu2HAm3cuhhRL2msUuLF62KRSfneFDx94RsuouyW25Ho42cFMq"
-ACCESS: Final = PusherAccess("0x" + "11" * 20, 8545, "chains", "f3")
+ACCESS: Final = PusherAccess("0x" + "11" * 20, (Endpoint(8545, "chains"),), "f3")
 
 
 def _load_spec(name: str) -> dict[str, Any]:

@@ -57,6 +57,7 @@ _HISTORY_LOST: Final = ("operator_history_lost", "a", 'network="prices/eth"')
 _BACKUP_DUE: Final = ("operator_backup_overdue_timestamp_seconds", "a", 'network="prices/eth"')
 _STALE: Final = ("push_problem", "a", 'reason="stale_prices"')
 _REMOVED: Final = ("push_warning", "a", 'reason="pair_removed"')
+_SPARE: Final = ("push_warning", "a", 'reason="rpc_failing"')
 _NO_RPC: Final = ("push_problem", "a", 'reason="rpc_unavailable"')
 _PRESENT: Final = ("member_present", "a", X)
 _CONNECTED: Final = ("member_connected", "a", X)
@@ -766,6 +767,12 @@ CASES: Final[dict[str, tuple[Case, ...]]] = {
         Case("stale prices", {_STALE: "1+0x10"}, 8, _NETWORK),
         Case("the chain is down", {_NO_RPC: "1+0x10"}, 8),
         Case("worse: the chain fails too", {_STALE: "1x8 0x3", _NO_RPC: "0x8 1x3"}, 11, _NETWORK),
+    ),
+    "GossipPricePusherEndpointFailing": (
+        Case("an expired key", {_SPARE: "1x15"}, 11, _NETWORK),
+        Case("a short outage", {_SPARE: "1x6 0x9"}, 11),
+        Case("another warning", {_REMOVED: "1x15"}, 11),
+        Case("worse: restarted", {_SPARE: "1x11 0 0", _NO_RPC: "0x11 1 1"}, 13, _NETWORK),
     ),
     "GossipPriceContractOutdated": (
         Case(

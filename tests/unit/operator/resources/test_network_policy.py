@@ -22,6 +22,7 @@ from gossip_price_operator.cluster.pusher_health import parse_pusher_health
 from gossip_price_operator.cluster.workloads import find_pod_problem
 from gossip_price_operator.model import names
 from gossip_price_operator.model.conditions import MESSAGE_LENGTH_MAX, Condition, Truth
+from gossip_price_operator.model.endpoints import Endpoint
 from gossip_price_operator.model.values import (
     Database,
     Manifest,
@@ -158,7 +159,7 @@ def test_member_and_pusher_reach_signer_and_aws_credentials(
     part = {**make_pusher(), "wallet": wallet}
     del part["walletSecret"]
     inputs = make_inputs({**make_keys(signer), "pushers": [part]})
-    access = PusherAccess(WALLET, 8545, None, "")
+    access = PusherAccess(WALLET, (Endpoint(8545),), "")
     pusher = make_pusher_policy(inputs, inputs.spec.pushers[0], access)
     (member,) = (one for one in render(make_keys(signer)) if "signers" in one["metadata"]["name"])
     rules = member["spec"]["egress"]

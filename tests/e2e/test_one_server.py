@@ -313,9 +313,11 @@ def test_new_clone_gets_its_own_project_and_loses_nothing_to_mistakes(outside, t
         assert saved["config/manifest.yaml"] == b"kind: mistake"
         assert {"member/signing.key", "node.env", "compose.override.yaml"} <= set(saved)
 
-        wallet = find_value("address", new.run("./manage wallet", typed=f"{outside.rpc}\n"))
+        output = new.run("./manage wallet", typed=f"{outside.rpc}  {outside.rpc}&spare\n")
+        assert "endpoint 2: chain ID" in output
+        wallet = find_value("address", output)
         output = new.refuse("./manage deploy", "nothing was deployed")
-        assert re.search(r"^gas price [\d.]+ gwei$", output, re.MULTILINE)
+        assert re.search(r"^endpoint 2: gas price [\d.]+ gwei$", output, re.MULTILINE)
         assert "\nFEE_MAX=" in output
 
         archive = new.list_archives()[-1]

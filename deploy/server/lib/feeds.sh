@@ -5,11 +5,11 @@ is_pushing() {
 }
 
 command_wallet() {
-    local url
+    local urls=()
     require_setup
-    read -rp "The chain's RPC URL (empty to keep the saved one): " url || true
+    read -rp "The chain's RPC URLs, separated by spaces (empty to keep the saved ones): " -a urls || true
     archive_at_exit
-    if [ -n "$url" ]; then
+    if [ "${#urls[@]}" -gt 0 ]; then
         require_current_image
         shell deploy '
             umask 077
@@ -17,16 +17,16 @@ command_wallet() {
             gossip-price chain --chain-file /tmp/rpc-url
             cp /tmp/rpc-url rpc-url.tmp
             sync rpc-url.tmp
-            mv rpc-url.tmp rpc-url' <<<"$url" ||
-            fail "the URL was not saved; check it and its API key, and note that localhost is the" \
-                "container itself"
+            mv rpc-url.tmp rpc-url' <<<"$(printf '%s\n' "${urls[@]}")" ||
+            fail "your input was not saved; check each URL and its API key, and note that" \
+                "localhost is the container itself"
     fi
     shell deploy '
         [ -e rpc-url ] || { echo "manage: no RPC URL is saved yet; enter one" >&2; exit 1; }
         [ -e signing.key ] || gossip-price keys new >/dev/null
         gossip-price keys show | grep ^address' </dev/null
-    # A running pusher reads the URL only when it starts.
-    [ -z "$url" ] || ! is_pushing || docker compose restart pusher
+    # A running pusher reads the URLs only when it starts.
+    [ "${#urls[@]}" -eq 0 ] || ! is_pushing || docker compose restart pusher
 }
 
 command_deploy() {

@@ -265,8 +265,8 @@ class Endpoints:
                 failure = self._find_lag(spare, finding, reference.head, check.started_at)
             if failure:
                 spare.fail(failure)
-            else:
-                spare.succeed(ended_at)
+            elif spare.missing is None or spare.health is _Health.FAILING:
+                spare.succeed(ended_at)  # one that may be lagging does not become healthy
 
     def _find_lead(
         self, spare: _Endpoint, finding: Finding, head: Head, at: float, is_waiting: bool

@@ -38,6 +38,20 @@ def describe(pusher: Pusher) -> str:
     return pusher.status.warnings.get("rpc_failing", "")
 
 
+def lag_behind(world: SpareWorld, endpoint: ModelEndpoint, lag_s: int) -> None:
+    """Let an endpoint get each block `lag_s` late."""
+    chain = world.chain
+
+    def respond(method: str, params: list) -> dict:
+        chain.lag = sum(block.time > world.now - lag_s for block in chain.blocks[1:])
+        try:
+            return chain.make_request(method, params)
+        finally:
+            chain.lag = 0
+
+    endpoint._respond = respond
+
+
 def find_active(world: SpareWorld) -> int:
     """Return the index of the only endpoint that polls use in the next 35 s."""
     for endpoint in world.endpoints:
@@ -377,3 +391,17 @@ def test_old_block_that_a_switch_reveals_says_nothing_about_the_chains_clock(sta
     spare.fail("")
     world.play(100)
     assert world.move() <= 5
+
+
+def test_pusher_that_polls_rarely_does_not_return_to_a_lagging_endpoint(
+    start: Start, caplog
+) -> None:
+    caplog.set_level(logging.INFO)
+    world, pusher = start(2, 12)
+    for loop in world._next_polls:
+        loop._every_s = 60
+    world.play(200)
+    lag_behind(world, world.endpoints[0], 100)
+    world.play(900)
+    assert caplog.messages.count("switched") == 1
+    assert describe(pusher).startswith("endpoint 1 fail")

@@ -259,13 +259,15 @@ class Endpoints:
             finding, ended_at = check.result
             failure = finding.failure
             reference = check.reference
+            is_behind = False
             if not failure and reference is not None and reference.rpc is self._active.rpc:
                 spare.is_forked = finding.is_forked
                 self._find_lead(spare, finding, reference.head, ended_at, check.raw is not None)
                 failure = self._find_lag(spare, finding, reference.head, check.started_at)
+                is_behind = not finding.is_forked and reference.head.time - finding.time > _LAG_S
             if failure:
                 spare.fail(failure)
-            elif spare.missing is None or spare.health is _Health.FAILING:
+            elif not is_behind or spare.health is _Health.FAILING:
                 spare.succeed(ended_at)  # one that may be lagging does not become healthy
 
     def _find_lead(

@@ -16,13 +16,14 @@ class Reference(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """The result of a check: either why the endpoint failed, or the number of its latest block.
+    """The result of a check: why the endpoint failed, or its latest block's number and time.
 
     `is_forked` is whether it and the reference have different blocks of the same number.
     """
 
     failure: str = ""
     number: int = 0
+    time: int = 0
     is_forked: bool = False
 
 
@@ -37,7 +38,7 @@ def check_spare(rpc: Rpc, chain_id: int, reference: Reference | None, raw: bytes
         is_forked = reference is not None and _is_forked(rpc, head, reference)
     except RpcError as error:
         return Finding(str(error))
-    return Finding(number=head.number, is_forked=is_forked)
+    return Finding(number=head.number, time=head.time, is_forked=is_forked)
 
 
 def _share(rpc: Rpc, raw: bytes) -> None:

@@ -405,3 +405,17 @@ def test_pusher_that_polls_rarely_does_not_return_to_a_lagging_endpoint(
     world.play(900)
     assert caplog.messages.count("switched") == 1
     assert describe(pusher).startswith("endpoint 1 fail")
+
+
+@pytest.mark.parametrize(("block_s", "lag_s"), [(2, 20), (2, 28), (12, 24)])
+def test_pusher_does_not_return_to_an_endpoint_that_stays_equally_far_behind(
+    start: Start, caplog, block_s: int, lag_s: int
+) -> None:
+    caplog.set_level(logging.INFO)
+    world, pusher = start(2, block_s)
+    lag_behind(world, world.endpoints[0], lag_s)
+    world.play(100)
+    world.move()
+    world.play(600)
+    assert caplog.messages.count("switched") == 1
+    assert describe(pusher).startswith("endpoint 1 fail")
